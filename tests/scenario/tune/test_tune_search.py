@@ -33,7 +33,7 @@ def under(name, figure, limit):
 class Model:
     """Each variant is a function from the settings and the seed to its checks."""
 
-    empty_variants = screenable_variants = ()
+    redundant_variants = screenable_variants = ()
     seeds = range(1, 21)
 
     def __init__(self, settings=(SESSION, BROKER, DECOY), **variants):
@@ -266,7 +266,7 @@ def test_answer_that_holds_only_at_a_lower_load_is_not_confirmed():
 
 def test_variant_without_faults_or_checks_gets_three_seeds():
     model = Model([SESSION], quiet=lambda **_: [], pause=pause(60000))
-    model.empty_variants = ["quiet"]
+    model.redundant_variants = ["quiet"]
     model.solve()
     assert sum(run.case.variant == "quiet" for run in model.trials) == 1 + 3  # as written, and with the answer
 

@@ -61,6 +61,11 @@ def in_parallel(function: Callable[[_Item], _Result], items: Iterable[_Item]) ->
     return results
 
 
+def siblings_of(case: Case, seeds: Iterable[int]) -> list[Case]:
+    """Return a case on some seeds."""
+    return [case._replace(seed=seed) for seed in seeds]
+
+
 def penalties_of(trials: Iterable[Trial]) -> Penalties:
     """Return the checks that fail in some trials."""
     penalties: dict[CheckName, float] = {}
@@ -102,6 +107,11 @@ class Axis(NamedTuple):
     configuration: Configuration
     setting: Number
 
+    @property
+    def value(self) -> Decimal:
+        """The setting's value in the configuration, which must have one."""
+        return self.configuration[self.setting]
+
     def at(self, value: Decimal) -> Configuration:
         """Return the configuration with a value."""
         return changed(self.configuration, self.setting, value)
@@ -131,7 +141,7 @@ class Axis(NamedTuple):
 
         edge = Edge(end)
         while edge.value != start:
-            siblings = [edge.case._replace(seed=seed) for seed in seeds] if edge.case else []
+            siblings = siblings_of(edge.case, seeds) if edge.case else []
             case = worst_case(edge.value, [*cases, *siblings[:EARLY_SEEDS]]) or worst_case(edge.value, siblings)
             if case is None:
                 break

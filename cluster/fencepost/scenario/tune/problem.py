@@ -60,7 +60,8 @@ class Problem:
             plan.variant: kind for plan in self.plans if (kind := _failure_kind(plan))
         }
         is_base_quiet = any(plan.steps for plan in self.plans) and not self.plans[0].steps
-        self.empty_variants: Collection[str | None] = [None] if is_base_quiet and not self.plans[0].checks else []
+        adds_no_check = bool(self.failure_kinds) or not self.plans[0].checks
+        self.redundant_variants: Collection[str | None] = [None] if is_base_quiet and adds_no_check else []
         loaded = self.plans[1:] if is_base_quiet else self.plans
         self.screenable_variants: Collection[str | None] = [plan.variant for plan in loaded if lower_load(plan)]
         self._candidates = Candidates(self.plans_with)

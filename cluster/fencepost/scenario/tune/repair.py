@@ -44,6 +44,13 @@ class Trade(NamedTuple):
     configuration: Configuration
 
 
+class Reason(NamedTuple):
+    """The move that last changed a setting, and the case that it helped."""
+
+    move: Move
+    case: Case
+
+
 class Repaired(NamedTuple):
     """The best configuration. If it fails, no `trades` improved on it, and the `unmoved` checks fail in all of them."""
 
@@ -60,6 +67,8 @@ class Repair:
     ) -> None:
         self._advisor, self._probe, self._cases, self._on_progress = advisor, probe, cases, on_progress
         self._earlier_moves: dict[Case, list[Move]] = {case: [] for case in cases}
+        self.reasons: dict[Setting, Reason] = {}
+        """Only for the settings that helped by themselves."""
 
     def repaired(self, configuration: Configuration) -> Repaired:
         """Improve a configuration until all cases pass, or nothing helps."""
@@ -129,7 +138,7 @@ class Repair:
                     continue
                 further = self._without_breaking(moved, move)
                 if _helps(self._penalties(moved), self._penalties(further)):
-                    moved = further
+                    moved, self.reasons[move.setting] = further, Reason(move, trial.run.case)
                 else:
                     blocked.setdefault(move.setting, move)
             if moved is not configuration:

@@ -18,11 +18,11 @@ from operator import attrgetter
 from typing import Literal, NamedTuple, Protocol
 
 from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
-from fencepost.scenario.tune.probing import EARLY_SEEDS, Axis, CheckName, MissingTrialsError, Probe, Trials, in_parallel
+from fencepost.scenario.tune.probing import EARLY_SEEDS, CheckName, MissingTrialsError, Probe, Trials, in_parallel
 from fencepost.scenario.tune.repair import Advisor, Repair, Repaired, Trade
 from fencepost.scenario.tune.settings import Configuration, Number, changed
 from fencepost.scenario.tune.trials import Case, Run, Trial
-from fencepost.scenario.tune.windows import Conflict, Side, WindowCases, conflict_of, mildest, window_of
+from fencepost.scenario.tune.windows import Conflict, Side, Windows, conflict_of
 
 BRIEF_SEEDS = 3
 """They confirm a kind of standard failure whose waits stay below half of their limits."""
@@ -38,8 +38,8 @@ class Problem(Advisor, Protocol):
     variants: Sequence[str | None]
     failure_kinds: Mapping[str | None, str]
     """The kind of each variant that is a standard failure."""
-    empty_variants: Collection[str | None]
-    """Those without faults and checks. A confirmation runs them on `BRIEF_SEEDS`."""
+    redundant_variants: Collection[str | None]
+    """Those without faults, and with no check that the standard failures lack. They are confirmed on `BRIEF_SEEDS`."""
     screenable_variants: Collection[str | None]
 
 
@@ -89,17 +89,20 @@ class _Search:
         self._add_failing(_cases_of(problem.variants, problem.seeds[:1]))
         for _ in range(_CANDIDATES_MAX):
             self._report("trying settings", self._candidate)
-            repaired = Repair(problem, probe, self._cases, self._report_repair).repaired({})
+            repair = Repair(problem, probe, self._cases, self._report_repair)
+            repaired, windows = repair.repaired({}), Windows(probe, repair.reasons, problem.seeds)
             if probe.failed(repaired.configuration, self._cases):
                 self.finding = self._without_solution(repaired)
                 return
             self._report("choosing values", repaired.configuration)
-            self._candidate = mildest(probe, repaired.configuration, self._cases, problem.seeds)
+            self._candidate = windows.mildest(repaired.configuration, self._cases)
             self._report("confirming", self._candidate)
             if not any(map(self._add_failing, self._confirmation_batches())):
                 self.stage = "measuring the windows"
                 self.finding = replace(self.finding, kind="confirmed", brief_kinds=self._brief_kinds())
-                self.finding = replace(self.finding, windows=self._windows())
+                if any(isinstance(setting, Number) for setting in self._candidate):
+                    measured = windows.measured(self._candidate, *self._window_cases())
+                    self.finding = replace(self.finding, windows=measured)
                 return
 
     def _report(self, stage: str, configuration: Configuration, unmoved: Sequence[CheckName] = ()) -> None:
@@ -144,22 +147,18 @@ class _Search:
     def _confirmation_batches(self) -> Iterator[list[Case]]:
         """Yield the runs that are most likely to fail first, because a failure wastes all runs before it."""
         problem, seeds = self._problem, self._problem.seeds
-        first = _cases_of(problem.variants, seeds[:1])
-        yield [trial.run.case for trial in self._probe.failed({}, first)]
-        yield first
-        yield (brief := _cases_of(problem.variants, seeds[:BRIEF_SEEDS]))
-        variants = self._fully_confirmed_variants()
-        tightest = max(self._probe.trials(self._candidate, brief), key=attrgetter("wait_share")).run.case.variant
-        likely = [variant for variant in variants if variant == tightest or variant not in problem.failure_kinds]
-        for some_variants in (likely, variants):
-            yield _cases_of(some_variants, seeds[:EARLY_SEEDS])
-            yield _cases_of(some_variants, seeds)
-
-    def _fully_confirmed_variants(self) -> list[str | None]:
-        problem, brief_kinds = self._problem, self._brief_kinds()
-        empty = set(problem.empty_variants) - {case.variant for case in self._cases}
-        tested = (variant for variant in problem.variants if variant not in empty)
-        return [variant for variant in tested if problem.failure_kinds.get(variant) not in brief_kinds]
+        searched = {case.variant for case in self._cases}
+        tested = [each for each in problem.variants if each in searched or each not in problem.redundant_variants]
+        likely = [each for each in tested if each in searched or each not in problem.failure_kinds]
+        yield from (_cases_of(likely, seeds[:count]) for count in (1, BRIEF_SEEDS))
+        yield [trial.run.case for trial in self._probe.failed({}, _cases_of(problem.variants, seeds[:1]))]
+        yield _cases_of(likely, seeds[:EARLY_SEEDS])
+        yield from (_cases_of(problem.variants, seeds[:count]) for count in (1, BRIEF_SEEDS))
+        brief_kinds = self._brief_kinds()
+        near = [each for each in tested if problem.failure_kinds.get(each) not in brief_kinds]
+        yield _cases_of(near, seeds[:EARLY_SEEDS])
+        yield _cases_of([each for each in near if each in likely], seeds)
+        yield _cases_of(near, seeds)
 
     def _brief_kinds(self) -> set[str]:
         """Return the kinds of failure that are far from every limit. One that has failed on a later seed is not."""
@@ -169,26 +168,25 @@ class _Search:
         late = [case for case in self._cases if case.seed not in seeds]
         return set(kinds.values()) - {kinds.get(case.variant) for case in (*near, *late)}
 
-    def _windows(self) -> dict[Number, Window]:
-        settings = [setting for setting in self._candidate if isinstance(setting, Number)]
-        if not settings:
-            return {}
-        axes, cases = (Axis(self._probe, self._candidate, setting) for setting in settings), self._window_cases()
-        windows = in_parallel(lambda axis: window_of(axis, cases, self._problem.seeds), axes)
-        return dict(zip(settings, windows, strict=True))
+    def _window_cases(self) -> tuple[list[Case], list[Case]]:
+        """Return the cases that are close to a limit, as written or now, and those that are not.
 
-    def _window_cases(self) -> WindowCases:
-        """Return the cases of the search, and the confirmation's tightest run of each variant or kind of failure."""
-        kinds, seeds, variants = self._problem.failure_kinds, self._problem.seeds, self._fully_confirmed_variants()
-        confirmed = [*_cases_of(variants, seeds), *_cases_of(kinds, seeds[:BRIEF_SEEDS])]
-        tightest: dict[str | None, Case] = {}
-        for trial in sorted(self._probe.trials(self._candidate, confirmed), key=attrgetter("wait_share"), reverse=True):
-            tightest.setdefault(kinds.get(trial.run.case.variant, trial.run.case.variant), trial.run.case)
-        failed = self._probe.failed({}, _cases_of(kinds, seeds[:1]))
-        failed_kinds = {kinds[trial.run.case.variant] for trial in failed}
-        cases = self._cheapest(list(tightest.values()))
-        close = [case for case in cases if case.variant in variants or kinds[case.variant] in failed_kinds]
-        return WindowCases(list(dict.fromkeys([*close, *self._cases])), [case for case in cases if case not in close])
+        A variant or a kind of failure that the search did not need is represented by its tightest run.
+        """
+        problem, kinds = self._problem, self._problem.failure_kinds
+
+        def group_of(case: Case) -> str | None:
+            return kinds.get(case.variant, case.variant)
+
+        searched = set(map(group_of, self._cases))
+        tested = [each for each in problem.variants if each not in problem.redundant_variants]
+        trials = self._probe.trials(self._candidate, _cases_of(tested, problem.seeds[:BRIEF_SEEDS]))
+        tightest = {group_of(each.run.case): each.run.case for each in sorted(trials, key=attrgetter("wait_share"))}
+        others = self._cheapest([case for group, case in tightest.items() if group not in searched])
+        failed = self._probe.failed({}, _cases_of(kinds, problem.seeds[:1]))
+        far = self._brief_kinds() - {group_of(trial.run.case) for trial in failed}
+        distant = [case for case in others if kinds.get(case.variant) in far]
+        return [*self._cases, *(case for case in others if case not in distant)], distant
 
     def _without_solution(self, repaired: Repaired) -> Finding:
         configuration = repaired.configuration

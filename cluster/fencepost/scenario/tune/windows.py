@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import NamedTuple
 
 from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
-from fencepost.scenario.tune.probing import Axis, CheckName, Edge, Probe, in_parallel
-from fencepost.scenario.tune.repair import Trade
-from fencepost.scenario.tune.settings import Configuration, Number, Setting, changed
+from fencepost.scenario.tune.probing import Axis, CheckName, Edge, Probe, in_parallel, siblings_of
+from fencepost.scenario.tune.repair import Reason, Trade
+from fencepost.scenario.tune.settings import LEAST, Configuration, Move, Number, Setting, changed
 from fencepost.scenario.tune.trials import UNUSABLE, Case
 
 WINDOW_SEEDS = 5
 """An edge of a window is tried on this many seeds, in the variant that fails beyond it."""
 
-_INSET = Decimal("1.3")
-"""The factor between a window's edge and the recommended value, if the window is wide enough."""
+_FAR = Decimal("1.7")
+"""A recommended value is within this factor of its window's edge, and if it can, in the middle of that stretch."""
 _ROOM = Decimal("1.15")
 _REACH = Decimal("1.5")
 """If no check limits a window, it is followed to this factor beyond the value, or through the user's range."""
@@ -37,72 +37,115 @@ class Conflict(NamedTuple):
     broken: Side
 
 
-class WindowCases(NamedTuple):
-    """The `close` cases may fail at any value. The `distant` ones are far from their limits, as written and now."""
+class Windows:
+    """The windows of the settings that a `repair` has changed."""
 
-    close: Sequence[Case]
-    distant: Sequence[Case]
+    def __init__(self, probe: Probe, reasons: Mapping[Setting, Reason], seeds: Sequence[int]) -> None:
+        self._probe, self._reasons, self._seeds = probe, reasons, seeds
 
+    def mildest(self, configuration: Configuration, cases: Sequence[Case]) -> Configuration:
+        """Drop the changes that are not needed, and move the others back as far as leaves room for other seeds.
 
-def mildest(probe: Probe, configuration: Configuration, cases: Sequence[Case], seeds: Sequence[int]) -> Configuration:
-    """Drop the changes that are not needed, and move the others back as far as leaves room for other seeds.
+        The largest change moves first. A later move narrows its window, so it moves again if it has lost its room.
+        """
+        distances = {each: each.distance(value) for each, value in configuration.items() if isinstance(each, Number)}
+        numbers = sorted(distances, key=distances.__getitem__, reverse=True)
+        for setting in dict.fromkeys([*numbers, *configuration]):
+            without = changed(configuration, setting, None)
+            if not any(self._probe.failed(without, some) for some in (self._helped(setting, cases), cases)):
+                configuration = without
+        for setting in (each for each in numbers if each in configuration):
+            configuration = self._placed(Axis(self._probe, configuration, setting), cases)
+        for setting in (each for each in numbers[:-1] if each in configuration):
+            axis = Axis(self._probe, configuration, setting)
+            if axis.failed(nearby := _nearer_to_own(axis, _ROOM), self._helped(setting, cases)):
+                configuration = self._centered(axis, nearby, cases)
+        return configuration
 
-    The largest change moves first. A later move narrows its window, so it moves again if it has lost its room.
-    """
-    distances = {each: each.distance(value) for each, value in configuration.items() if isinstance(each, Number)}
-    numbers = sorted(distances, key=distances.__getitem__, reverse=True)
-    for setting in dict.fromkeys([*numbers, *configuration]):
-        if not probe.failed(without := changed(configuration, setting, None), cases):
-            configuration = without
-    numbers = [setting for setting in numbers if setting in configuration]
-    for setting in numbers:
-        configuration = _centered(Axis(probe, configuration, setting), cases, seeds)
-    for setting in (setting for setting in numbers[:-1] if setting in configuration):
-        axis, value = Axis(probe, configuration, setting), configuration[setting]
-        if axis.failed(setting.towards(setting.start(setting.own, value), value, _ROOM), cases):
-            configuration = _centered(axis, cases, seeds)
-    return configuration
+    def _helped(self, setting: Setting, cases: Sequence[Case]) -> Sequence[Case]:
+        """Return the case that a setting helped, or all if that is not known."""
+        return [self._reasons[setting].case] if setting in self._reasons else cases
 
+    def _placed(self, axis: Axis, cases: Sequence[Case]) -> Configuration:
+        """Keep a value that an account predicted, if it is neither at the edge of its window nor far from it."""
+        setting, reason = axis.setting, self._reasons.get(axis.setting)
+        if reason is not None and reason.move == Move(setting, axis.value, LEAST):
+            nearby, siblings = _nearer_to_own(axis, _ROOM), siblings_of(reason.case, self._seeds[:PROBE_SEEDS])
+            probes = (nearby, [reason.case, *siblings]), (_nearer_to_own(axis, _FAR), [reason.case])
+            is_at_edge, is_near_edge = in_parallel(lambda probe: bool(axis.failed(*probe)), probes)
+            if is_at_edge:
+                return self._centered(axis, nearby, cases)
+            if is_near_edge:
+                return axis.configuration
+        return self._centered(axis, setting.start(setting.own, axis.value), cases)
 
-def _centered(axis: Axis, cases: Sequence[Case], seeds: Sequence[int]) -> Configuration:
-    """Choose a round value inside the window, near the edge that faces the scenario's own value."""
-    setting, value = axis.setting, axis.configuration[axis.setting]
-    start = setting.start(setting.own, value)
-    is_lowered = value < start or value == setting.span.high < (setting.own or 0)
-    end = setting.span.low if is_lowered else setting.span.high
-    while True:
-        near = axis.edge(value, start, cases, seeds=seeds[:PROBE_SEEDS]).value
-        start = setting.towards(end, near, _INSET**2)
-        far = axis.edge(near, start, cases).value
-        is_lucky = far != start and min(value, near) < start < max(value, near)  # a gap separates it from `value`
-        if not is_lucky:
-            break
-    inner = (each for each in (setting.span.between(min(near, far), max(near, far)), far) if each is not None)
-    return axis.at(next((each for each in inner if not axis.failed(each, cases)), value))
+    def _centered(self, axis: Axis, failing: Decimal, cases: Sequence[Case]) -> Configuration:
+        """Choose a round value inside the window, near the edge that faces a `failing` value."""
+        setting, value, limiting = axis.setting, axis.value, self._helped(axis.setting, cases)
+        while True:
+            near = axis.edge(value, failing, limiting, seeds=self._seeds[:PROBE_SEEDS]).value
+            far = setting.towards(_far_end(axis), near, _FAR)
+            if not _is_between(far, near, value):
+                is_neighbor = setting.span.between(min(value, far), max(value, far)) is None
+                far = value if is_neighbor else axis.edge(value, far, cases).value
+            middle = setting.span.between(min(near, far), max(near, far))
+            inner = far if middle is None else middle
+            if not axis.failed(inner, cases):
+                return axis.at(inner)
+            if not _is_between(inner, near, value):
+                return axis.configuration
+            limiting, failing = cases, inner
 
+    def measured(
+        self, configuration: Configuration, close: Sequence[Case], distant: Sequence[Case]
+    ) -> dict[Number, Window]:
+        """Return the window around each confirmed value.
 
-def window_of(axis: Axis, cases: WindowCases, seeds: Sequence[int]) -> Window:
-    """Return the window around a confirmed value."""
-    setting, value = axis.setting, axis.configuration[axis.setting]
+        The `distant` cases are far from their limits, as written and now. They count only if they fail with all
+        settings at their far ends.
+        """
+        axes = [Axis(self._probe, configuration, setting) for setting in configuration if isinstance(setting, Number)]
+        extreme = {**configuration, **{axis.setting: _far_end(axis) for axis in axes}}
+        sensitive = [trial.run.case for trial in self._probe.failed(extreme, distant)]
 
-    def edge_towards(end: Decimal) -> Edge:
-        faces_own = setting.own is not None and (setting.own < value) == (end < value)
-        if faces_own and not setting.is_stated:
-            end = setting.start(setting.own, value)
-        if end == value:
-            return Edge(value)
-        failed = axis.failed(end, cases.close if faces_own else [*cases.close, *cases.distant])
+        def window(axis: Axis) -> Window:
+            ends = axis.setting.span.low, axis.setting.span.high
+            low, high = in_parallel(lambda end: self._edge(axis, end, close, sensitive), ends)
+            return Window(low.value, high.value, low.beyond, high.beyond)
+
+        return dict(zip((axis.setting for axis in axes), in_parallel(window, axes), strict=True))
+
+    def _edge(self, axis: Axis, end: Decimal, close: Sequence[Case], sensitive: Sequence[Case]) -> Edge:
+        setting, is_far_end = axis.setting, end == _far_end(axis)
+        if not (is_far_end or setting.is_stated):
+            end = setting.start(setting.own, axis.value)
+        if end == axis.value:
+            return Edge(end)
+        failed = axis.failed(end, [*close, *sensitive] if is_far_end else close)
         if not (failed or setting.is_stated):
-            end = setting.towards(end, value, _REACH)
-        return _edge_without_gaps(axis, end, [trial.run.case for trial in failed] or cases.close, seeds[:WINDOW_SEEDS])
+            end = setting.towards(end, axis.value, _REACH)
+        limiting = [trial.run.case for trial in failed] or self._helped(setting, close)
+        return _edge_without_gaps(axis, end, limiting, self._seeds[:WINDOW_SEEDS])
 
-    low, high = in_parallel(edge_towards, (setting.span.low, setting.span.high))
-    return Window(low.value, high.value, low.beyond, high.beyond)
+
+def _nearer_to_own(axis: Axis, factor: Decimal) -> Decimal:
+    return axis.setting.towards(axis.setting.start(axis.setting.own, axis.value), axis.value, factor)
+
+
+def _far_end(axis: Axis) -> Decimal:
+    """Return the end of a setting's range that faces away from the scenario's own value."""
+    setting = axis.setting
+    own = setting.start(None, axis.value) if setting.own is None else setting.own
+    return setting.span.low if axis.value < own else setting.span.high
+
+
+def _is_between(value: Decimal, one: Decimal, other: Decimal) -> bool:
+    return min(one, other) < value < max(one, other)
 
 
 def _edge_without_gaps(axis: Axis, end: Decimal, cases: Sequence[Case], seeds: Sequence[int]) -> Edge:
     """A wait is often a multiple of a timeout, so a value can fail although a lower and a higher one work."""
-    value = axis.configuration[axis.setting]
+    value = axis.value
     edge = axis.edge(value, end, cases, seeds=seeds)
     steps = axis.setting.span.steps(min(value, edge.value), max(value, edge.value))
     deciding = [edge.case] if edge.case else cases
@@ -129,7 +172,7 @@ def conflict_of(
         value = axis.edge(passing, failing, own, seeds=seeds, counts=counts).value
         if value == passing:  # it has passed on only some seeds
             end = setting.span.high if passing > failing else setting.span.low
-            own += [own[0]._replace(seed=seed) for seed in seeds]
+            own += siblings_of(own[0], seeds)
             value = axis.edge(end, passing, own, counts=counts).value
         return Side(check, value)
 
