@@ -1,32 +1,61 @@
-"""What `fencepost tune` costs, beside a grid of five values for each setting that it tried.
+"""What `fencepost tune` costs, as a multiple of `fencepost run` on the same file.
 
     python -m tests.bench.tune [PROBLEM ...]
 
-The grid is not run. It has each combination in each variant on one seed, and then one confirmation, at the cost of a
-run of the scenario as it is. So it has no windows, and needs luck with its values.
-
-On two cores, a small problem should have its confirmed answer within 30 s, and the large one within five minutes. Those
-times are printed. The command fails if an answer is wrong, or if the search costs more than the grid.
+The unit is the CPU time of each variant as written on three seeds, which is what `run` does with standard failures.
+It is taken from the search's own first runs, so the ratios do not depend on the machine or its load.
+The command fails if an answer is wrong, or if a problem misses a target.
 """
 
 from __future__ import annotations
 
 import sys
 import time
+from math import inf
 from pathlib import Path
+from typing import NamedTuple
 
 from fencepost.runtime.worker import silence_clients
 from fencepost.scenario import read_document
+from fencepost.scenario.language.planning.standard_failures import SEEDS
 from fencepost.scenario.library import known_scenario
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import result_of
 
-GRID_VALUES = 5
 EXAMPLE = known_scenario("zone-loss-and-pause").path.read_text()
+ZONES = """
+lab: v2
+name: zones
+cluster:
+  brokers: [{id: b1, rack: a}, {id: b2, rack: b}, {id: b3, rack: c}]
+  controllers: [{id: c1, rack: a}, {id: c2, rack: b}, {id: c3, rack: c}]
+  topics: {orders: {partitions: 6, replication-factor: 3, config: {min.insync.replicas: 2}}}
+clients:
+  shop: {produce: orders, rate: 2/s, instances: 3, rack: [a, b, c]}
+  worker: {consume: orders, group: billing, committed: end, instances: 3, rack: [a, b, c], work: 20ms}
+failures: all
+expect:
+  - {id: writes, finally: delay(shop) < 25s}
+  - {id: reads, finally: "delay(group:billing) < 35s"}
+  - {id: durable, finally: no-lost-acks}
+"""
+
+
+class Target(NamedTuple):
+    """`candidate` and `total` are multiples of `run`."""
+
+    text: str
+    answer: str
+    candidate: float = inf
+    total: float = inf
+    runs: float = inf
+
+
 PROBLEMS = {
-    "example": (EXAMPLE, "confirmed"),
-    "conflict": (EXAMPLE.replace("for: 7s", "for: 20s").replace("duration: 12s", "duration: 26s"), "conflict"),
-    "large": (Path(__file__).with_suffix(".yaml").read_text(), "confirmed"),
+    "example": Target(EXAMPLE, "confirmed", runs=113),
+    "conflict": Target(EXAMPLE.replace("for: 7s", "for: 20s").replace("duration: 12s", "duration: 26s"), "conflict"),
+    "failures": Target(ZONES, "confirmed", candidate=2, total=6),
+    "large": Target(Path(__file__).with_suffix(".yaml").read_text(), "confirmed"),
 }
 
 
@@ -45,23 +74,23 @@ class TimedPool:
 
 
 def measure(name: str) -> bool:
-    text, expected = PROBLEMS[name]
-    started, pool, problem = time.process_time(), TimedPool(), Problem(read_document(text))
-    answered = None
-    for step, trials in problem.solve(pool):
-        if answered is None and (step.finding.kind == "confirmed" or not step.runs):
-            answered = len(trials), time.process_time() - started
+    target = PROBLEMS[name]
+    started, pool, problem = time.process_time(), TimedPool(), Problem(read_document(target.text))
+    candidate_s = inf
+    for step, trials in problem.solve(pool):  # noqa: B007 - the last trials are the result
+        if step.stage == "confirming":
+            candidate_s = min(candidate_s, time.process_time() - started)
     total_s, result = time.process_time() - started, result_of(problem, step.finding, trials)
-    as_written = [cpu_s for run, cpu_s in pool.cpu_s.items() if not run.assignments and not run.case.is_screened]
-    settings = {setting.rpartition("/")[2] for setting in result.tried}
-    grid_runs = result.variants * GRID_VALUES ** len(settings) + len(problem.variants) * result.seeds
-    grid_s = grid_runs * sum(as_written) / len(as_written)
+    first_runs = list(pool.cpu_s.items())[: len(problem.variants)]
+    run_s = SEEDS * sum(cpu_s for run, cpu_s in first_runs if run.case.variant is not None)
+    candidate, total = candidate_s / run_s, total_s / run_s
     print(
-        f"| {name} | {answered[0]} | {answered[1]:.0f} | {result.runs} | {total_s:.0f} | {len(settings)} "
-        f"| {grid_runs:,} | {grid_s:,.0f} | {result.answer}: {' '.join(result.settings)} |",
+        f"| {name} | {result.runs} | {total_s:.0f} | {candidate:.1f} | {total:.1f} "
+        f"| {result.answer}: {' '.join(result.settings)} |",
         flush=True,
     )
-    return result.answer == expected and answered[1] <= grid_s
+    is_fast = candidate <= target.candidate and total <= target.total and result.runs <= target.runs
+    return result.answer == target.answer and is_fast
 
 
 def main(*selected: str) -> None:
@@ -69,10 +98,8 @@ def main(*selected: str) -> None:
     if set(selected) - set(PROBLEMS):
         sys.exit(f"No such problem. Choose from: {', '.join(PROBLEMS)}")
     silence_clients()
-    print(
-        "| problem | runs to the answer | CPU, s | with windows | CPU, s | settings | grid's runs | CPU, s | answer |"
-    )
-    print("| --- |" + " ---: |" * 7 + " --- |")
+    print("| problem | runs | CPU, s | first candidate / run | with windows / run | answer |")
+    print("| --- |" + " ---: |" * 4 + " --- |")
     if missed := [name for name in selected or PROBLEMS if not measure(name)]:
         sys.exit(f"Missed: {', '.join(missed)}")
 

@@ -10,7 +10,7 @@ from fencepost.analysis.report.result import Margin
 from fencepost.scenario.sweep.ranges import parse_range
 from fencepost.scenario.tune.probing import CheckName
 from fencepost.scenario.tune.search import next_step
-from fencepost.scenario.tune.settings import LEAST, Choice, Move, Number, assignments_of
+from fencepost.scenario.tune.settings import FURTHER, LEAST, Choice, Move, Number, assignments_of
 from fencepost.scenario.tune.trials import REJECTED, Checked, Trial
 
 
@@ -371,3 +371,20 @@ def test_window_ends_where_a_failure_far_from_its_limits_breaks_a_check():
         pause=lambda session, **_: [under("reads", 1000 if session > 8000 else 40000, 30000)],
     )
     assert 8000 < model.solve().windows[SESSION].low <= 8800
+
+
+def test_case_that_nothing_helps_ends_the_search_before_the_unlikely_moves_of_the_others():
+    model = Model(
+        disk=lambda **_: [under("reads", 90000, 10000)], crash=lambda broker, **_: [under("writes", broker, 5000)]
+    )
+    model.moves = lambda _: [Move(BROKER, BROKER.span.low, FURTHER)]
+    assert model.solve().unmoved == [CheckName("disk", "reads")]
+    assert {run.case.variant for run in model.trials if run.assignments} == {"disk"}
+
+
+@pytest.mark.parametrize(("predicted", "is_kept"), [(15000, True), (19000, False), (7000, False)])
+def test_predicted_value_is_kept_unless_it_is_at_the_edge_or_far_from_it(predicted, is_kept):
+    model = Model(crash=lambda session, **_: [under("reads", session, 20000)])
+    model.moves = lambda _: [Move(SESSION, Decimal(predicted), LEAST)]
+    value = values(model.solve())["session"]
+    assert 13000 <= value <= 17000 and (value == predicted) == is_kept

@@ -59,6 +59,14 @@ class Repaired(NamedTuple):
     unmoved: Sequence[CheckName] = ()
 
 
+class _Descent(NamedTuple):
+    """`blocked` has each setting's best move that would help, but breaks a check. No move at all helps `stuck`."""
+
+    configuration: Configuration
+    blocked: Sequence[Move] = ()
+    stuck: Trial | None = None
+
+
 class Repair:
     """`on_progress` gets each better configuration, and one with unmoved checks before pairs are tried."""
 
@@ -72,20 +80,21 @@ class Repair:
 
     def repaired(self, configuration: Configuration) -> Repaired:
         """Improve a configuration until all cases pass, or nothing helps."""
-        configuration, blocked = self._descended(configuration)
+        configuration, blocked, stuck = self._descended(configuration)
         failing, trades = self._penalties(configuration).keys(), []
         for move in blocked[:_TRADES_MAX]:
-            traded, _ = self._descended(changed(configuration, move.setting, move.value), fixed=move.setting)
+            traded = self._descended(changed(configuration, move.setting, move.value), move.setting).configuration
             if self._penalties(traded).keys() < failing:
                 return self.repaired(traded)
             trades.append(Trade(move, traded))
-        unmoved = [name for name in failing if all(name in self._penalties(each.configuration) for each in trades)]
+        examined = failing if stuck is None else penalties_of([stuck])
+        unmoved = [name for name in examined if all(name in self._penalties(each.configuration) for each in trades)]
         best = Repaired(configuration, trades, unmoved)
         if not unmoved:
             return best
         self._on_progress(best)
-        stuck = next(trial for trial in self._failed(configuration) if unmoved[0] in penalties_of([trial]))
-        paired = self._paired(configuration, stuck)
+        failed = self._probe.failed(configuration, self._cases)
+        paired = self._paired(configuration, next(each for each in failed if unmoved[0] in penalties_of([each])))
         return best if paired is None else self.repaired(paired)
 
     def _penalties(self, configuration: Configuration) -> Penalties:
@@ -106,30 +115,47 @@ class Repair:
         changes = (move for move in moves if move.value != configuration.get(move.setting, move.setting.own))
         return [move for move in changes if move.setting != fixed]
 
-    def _descended(
-        self, configuration: Configuration, fixed: Setting | None = None
-    ) -> tuple[Configuration, list[Move]]:
-        """Make moves until none helps. Also return each setting's best move that would help, but breaks a check."""
+    def _descended(self, configuration: Configuration, fixed: Setting | None = None) -> _Descent:
+        """Make moves until none helps."""
         while self._penalties(configuration):
             if fixed is None:
                 self._on_progress(Repaired(configuration))
-            moved, blocked = self._moved(configuration, fixed)
+            step = self._step(configuration, fixed)
+            moved = step.configuration
             if moved is configuration:
                 moved = self._moved_together(configuration, fixed)
             if not _helps(self._penalties(configuration), self._penalties(moved)):
-                return configuration, blocked
+                return step
             configuration = moved
-        return configuration, []
+        return _Descent(configuration)
 
-    def _moved(self, configuration: Configuration, fixed: Setting | None) -> tuple[Configuration, list[Move]]:
-        """Make the moves of the lowest rank that helps, the best first. Each is tried where it was suggested."""
+    def _step(self, configuration: Configuration, fixed: Setting | None) -> _Descent:
+        """Try the likely moves of all trials, and then the many others for one trial at a time.
+
+        Outside a trade, one trial that nothing helps ends the step, because it already rules out an answer.
+        """
         suggested = [
-            (move, each) for each in self._failed(configuration) for move in self._moves(configuration, each, fixed)
+            [(move, trial) for move in self._moves(configuration, trial, fixed)]
+            for trial in self._failed(configuration)
         ]
-        suggested.sort(key=lambda pair: pair[0].rank)
+        step = self._moved(configuration, [pair for pairs in suggested for pair in pairs if pair[0].rank <= MAIN])
+        if step.configuration is not configuration:
+            return step
+        blocked: dict[Setting, Move] = {}
+        for trial, pairs in zip(self._failed(configuration), suggested, strict=True):
+            if (step := self._moved(configuration, pairs)).configuration is not configuration:
+                return step
+            if fixed is None and not step.blocked:
+                return _Descent(configuration, stuck=trial)
+            for move in step.blocked:
+                blocked.setdefault(move.setting, move)
+        return _Descent(configuration, list(blocked.values()))
+
+    def _moved(self, configuration: Configuration, suggested: Iterable[tuple[Move, Trial]]) -> _Descent:
+        """Make the moves of the lowest rank that helps, the best first. Each is tried where it was suggested."""
         moved = configuration
         blocked: dict[Setting, Move] = {}
-        for _, group in groupby(suggested, lambda pair: pair[0].rank):
+        for _, group in groupby(sorted(suggested, key=lambda pair: pair[0].rank), lambda pair: pair[0].rank):
             of_rank = list(group)
             gains = in_parallel(lambda pair: self._gain(configuration, [pair[0]], pair[1]), of_rank)
             helpful = [(gain, move, trial) for gain, (move, trial) in zip(gains, of_rank, strict=True) if gain]
@@ -143,7 +169,7 @@ class Repair:
                     blocked.setdefault(move.setting, move)
             if moved is not configuration:
                 break
-        return moved, list(blocked.values())
+        return _Descent(moved, list(blocked.values()))
 
     def _gain(self, configuration: Configuration, moves: Sequence[Move], trial: Trial) -> float:
         """Return what some moves gain for the checks that fail in a trial, or 0 unless they help."""
