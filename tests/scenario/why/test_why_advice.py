@@ -9,8 +9,9 @@ from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.why.changes import runnable
+from fencepost.scenario.why.comparison import Baseline
 from fencepost.scenario.why.experiment import Experiment, Observed, observe
-from fencepost.scenario.why.findings import findings_of
+from fencepost.scenario.why.findings import findings_of, unproven_cost
 from fencepost.scenario.why.guarantees import weakened
 from fencepost.scenario.why.harm import studied
 from fencepost.scenario.why.remedies import remedies
@@ -138,6 +139,22 @@ def test_timeout_that_outlasts_the_fault_is_no_remedy_for_a_loss(monkeypatch):
     lost = Figure("lost", "audit")
     results = {"with acks=all": {lost: 0}, "with broker.session.timeout.ms at its default": {lost: 0}}
     assert list(advice(monkeypatch, lost, results)) == ["with acks=all"]
+
+
+@pytest.mark.parametrize(
+    ("waits_s", "remark"),
+    [
+        ((9.5, 12), "possible cost: longest wait of group billing: 9.5 to 12 s (as written: 8.3 to 9.3 s)"),
+        ((8.5, 9.3), "cost: no harm grew notably in these runs"),
+    ],
+)
+def test_remark_about_the_cost_agrees_with_the_figures_of_its_row(waits_s, remark):
+    def runs(values):
+        return [Figures({WAIT: value}, frozenset({WAIT})) for value in values]
+
+    baseline = Baseline(runs((8.3, 9.3)), required=2)
+    assert not baseline.is_increased(WAIT, runs(waits_s))
+    assert unproven_cost(baseline, [LOST, WAIT], runs(waits_s)) == remark
 
 
 @pytest.mark.thorough

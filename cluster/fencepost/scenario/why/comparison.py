@@ -57,6 +57,13 @@ class Baseline:
             return after > before
         return len(harmful) == len(changed) and figure.is_above(Amount(min(harmful)), before)
 
+    def may_be_increased(self, figure: Figure, changed: Sequence[Figures]) -> bool:
+        """Whether the worst run with a change has more of a harm than the worst run as written. That can be chance."""
+        if not any(figure in run.harmful for run in changed):
+            return False
+        before, after = (Amount.greatest(amounts_of(figure, runs)) for runs in (self.runs, changed))
+        return figure.is_above(after, before)
+
     def is_unaffected(self, harms: Sequence[Figure], run: Figures) -> bool:
         """Whether a run has no less of any harm, and no more of the first, than the runs as written."""
         worst = harms[0]

@@ -16,6 +16,7 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.startup import check_text, delay_check
 from fencepost.scenario.why.changes import names_text
+from fencepost.scenario.why.comparison import Baseline
 from fencepost.scenario.why.experiment import Experiment, Tested
 from fencepost.scenario.why.ranking import Advice, by_advice, helpful
 
@@ -229,7 +230,6 @@ def _differ(first: Cell, second: Cell) -> bool:
 def _merged_row(experiment: Experiment, group: Sequence[tuple[Tested, Row]], columns: Sequence[Figure]) -> MergedRow:
     first, row = group[0]
     has_cost = row.new_harms or first.weakened or first.delays_discovery or experiment.prevents_recovery(first)
-    no_cost = ["cost: no harm grew in these runs"] if first.change.is_setting and not has_cost else []
     labels, trade_offs = [], []
     for tested, _ in group:
         labels.append(_label(tested))
@@ -237,7 +237,17 @@ def _merged_row(experiment: Experiment, group: Sequence[tuple[Tested, Row]], col
             trade_offs.append(f"trade-off {tested.change.label}: {trade_off}")
     runs = [run for tested, _ in group for run in tested.harms]
     further = [_cell(figure, runs) for figure in columns if figure not in experiment.studied]
-    return MergedRow(tuple(labels), (*row.figures, *further), (*no_cost, *row.remarks, *trade_offs))
+    costs = [unproven_cost(experiment.baseline, columns, runs)] if first.change.is_setting and not has_cost else []
+    return MergedRow(tuple(labels), (*row.figures, *further), (*costs, *row.remarks, *trade_offs))
+
+
+def unproven_cost(baseline: Baseline, columns: Sequence[Figure], runs: Sequence[Figures]) -> str:
+    """Return the remark of a change that increased no harm on every seed. Its row may still show a higher figure."""
+    for figure in columns:
+        if baseline.may_be_increased(figure, runs):
+            before, after = (_cell(figure, each).text for each in (baseline.runs, runs))
+            return f"possible cost: {figure.title}: {after} (as written: {before})"
+    return "cost: no harm grew notably in these runs"
 
 
 def _no_harm(run: Figures, check: str) -> str:
