@@ -8,7 +8,7 @@ from __future__ import annotations
 import copy
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from difflib import get_close_matches
 from functools import lru_cache
 from typing import Any
@@ -270,8 +270,11 @@ def patch_in_words(patch: Any) -> str:
     return " · ".join(changes_by_owner(patch)) or ("other checks" if patch else "")
 
 
-def changes_by_owner(patch: Any) -> list[str]:
-    """Describe what a patch changes in each client, topic or step. Those with the same changes share a text."""
+def changes_by_owner(patch: Any, earlier: Callable[[str], str] = lambda path: "") -> list[str]:
+    """Describe what a patch changes in each client, topic or step. Those with the same changes share a text.
+
+    `earlier` returns the value that a path had before, or an empty string if that is not to be shown.
+    """
     changes: dict[str, dict[str, str]] = {}
     for change in told_patch(patch):
         path, _, value = change.partition("=")
@@ -286,7 +289,8 @@ def changes_by_owner(patch: Any) -> list[str]:
                 name = " ".join((first, *rest))
             case [first, *rest]:
                 owner, name = "", " ".join(rest or (first,))
-        changes.setdefault(owner, {})[name] = value
+        replaced = "" if value == "null" else earlier(path)
+        changes.setdefault(owner, {})[name] = f"{value} (was {replaced})" if replaced else value
     steps = patch.get("steps") if isinstance(patch, dict) else None
     owners: dict[str, list[str]] = {}
     for owner, values in changes.items():

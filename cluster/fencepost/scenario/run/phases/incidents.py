@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.incident import IncidentStory
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.document import Document, changes_by_owner, read_document
 from fencepost.scenario.language.keys.lesson import FIX_VARIANT, METRIC_CHECK, Incident
-from fencepost.scenario.language.keys.scenario import Scenario
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.setting_values import known_values, stated_value
 from fencepost.scenario.library import known_scenarios
 from fencepost.scenario.run.phases.incident_chart import ChartRecorder
 
@@ -46,7 +47,7 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
 
     cause = "Cause", incident.cause
     written = make_plan(original) if original else plan
-    settings = _fix_settings(written.scenario)
+    settings = _fix_settings(written)
     if is_run_of(FIX_VARIANT):
         paragraphs = ("Without the fix", incident.symptom), cause, ("Fix in this run", incident.fix)
         return IncidentStory(paragraphs, is_fixed=True, fix_settings=settings)
@@ -65,26 +66,35 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
     )
 
 
-def _fix_settings(scenario: Scenario) -> tuple[str, ...]:
-    """Return what the variant `fix` changes."""
-    fix = scenario.variants.get(FIX_VARIANT)
+def _fix_settings(plan: Plan) -> tuple[str, ...]:
+    """Return what the variant `fix` changes, with the values that it replaces."""
+    fix = plan.scenario.variants.get(FIX_VARIANT)
     if fix is None or not fix.patch:
         return ()
+    earlier = partial(_value_text, plan, known_values(plan))
     steps = fix.patch.get("steps")
     if not isinstance(steps, dict):
-        return tuple(changes_by_owner(fix.patch))
-    of_steps = [text for name, step in steps.items() for text in _step_changes(name, step)]
+        return tuple(changes_by_owner(fix.patch, earlier))
+    of_steps = [text for name, step in steps.items() for text in _step_changes(name, step, earlier)]
     others = {key: value for key, value in fix.patch.items() if key != "steps"}
-    return (*(changes_by_owner(others) if others else ()), *of_steps)
+    return (*(changes_by_owner(others, earlier) if others else ()), *of_steps)
 
 
-def _step_changes(name: str, patch: object) -> list[str]:
+def _value_text(plan: Plan, defaults: Mapping[str, object], path: str) -> str:
+    """Return a setting's value without the fix. It is empty for a list or mapping, and if the value is unknown."""
+    value = stated_value(plan.document, path.split("/"), defaults.get(path))
+    if plan.variant is not None or not isinstance(value, str | int | float):
+        return ""
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def _step_changes(name: str, patch: object, earlier: Callable[[str], str]) -> list[str]:
     match patch:
         case {"optional": True, **others} if not others:  # the fault may now hit nothing, which is no part of the fix
             return []
         case {"note": str(note), **others} if not any(others.values()):  # it takes the place of the step's action
             return [f"step {name}: {note}"]
-    return [f"step {text}" for text in changes_by_owner({"steps": {name: patch}})]
+    return [f"step {text}" for text in changes_by_owner({"steps": {name: patch}}, earlier)]
 
 
 @cache
