@@ -5,12 +5,18 @@ import os
 import re
 import subprocess
 from contextlib import closing
+from functools import partial
 from itertools import pairwise
 
 import pytest
 import yaml
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
+from confluent_kafka.schema_registry import SchemaRegistryClient, header_schema_id_serializer
+from confluent_kafka.schema_registry.json_schema import JSONSerializer
+from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
+from confluent_kafka.serialization import MessageField, SerializationContext
+from google.protobuf.type_pb2 import Field
 from playwright.sync_api import expect
 from tests.doubles.reserved_ports import reserved_port
 from tests.doubles.waiting import eventually
@@ -65,6 +71,10 @@ def create_topic(page, name, min_isr=""):
     expect(page.locator("dialog")).to_contain_text(f"min.insync.replicas={min_isr}" if min_isr else name)
     click(page, "Create")
     expect(page.locator("#headline")).to_have_text(name)
+
+
+def registry_url():
+    return json.loads(fencepost("ps", "--json"))["schema_registry"]
 
 
 def open_removal(page, topic, verb):
@@ -263,6 +273,34 @@ def test_deleted_group_and_record_leave_the_views(page, cluster):
     page.reload()
     expect(groups).to_be_visible()
     expect(page.locator("body")).not_to_contain_text("reviewers")
+
+
+def test_records_of_confluents_protobuf_and_json_serializers_are_read_wherever_the_id_is(page, cluster):
+    config, url = cluster
+    rows, selected = page.locator(".messages tbody tr"), page.get_by_label("Selected record")
+    page.goto(f"{url}#view=messages")
+    create_topic(page, "parcels")
+    producer, context = Producer(config), partial(SerializationContext, field=MessageField.VALUE)
+    with SchemaRegistryClient({"url": registry_url()}) as registry:
+        for options in ({}, {"schema.id.serializer": header_schema_id_serializer}):
+            protobuf = ProtobufSerializer(Field, registry, options)  # the second message type of its file
+            of_json = JSONSerializer('{"title": "Parcel", "type": "object"}', registry, conf=options)
+            for subject, serialize, value in (("a", protobuf, Field(name="<b>tea</b>")), ("b", of_json, {"kg": 2})):
+                headers = []
+                producer.produce("parcels", serialize(value, context(subject, headers=headers)), headers=headers)
+    assert producer.flush(60) == 0
+
+    expect(rows).to_contain_text(['{"kg": 2}', '"name": "<b>tea</b>"'] * 2)
+    of_protobuf = "Protobuf google.protobuf.Field"
+    kinds = [f"{kind}, schema {place}" for place in ("named", r"\d") for kind in ("JSON Schema", of_protobuf)]
+    for index, kind in enumerate(kinds):
+        rows.nth(index).click()
+        expect(selected).to_contain_text(re.compile(kind))
+    rows.nth(1).click()
+    expect(selected).to_contain_text(f"{of_protobuf}, schema named")
+    click(page, "Edit and resend")
+    click(page, "Send")
+    expect(selected).to_contain_text(re.compile(f"(?s)parcels-0@4.*<b>tea</b>.*{of_protobuf}, schema named"))
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import struct
 from dataclasses import dataclass
 from functools import lru_cache
 from threading import Lock
 from typing import TYPE_CHECKING
+from uuid import UUID
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.schemas.formats import FRAME, MAGIC, Schema, is_tombstone, load_schema
@@ -19,6 +21,9 @@ if TYPE_CHECKING:
 _MISSING_MAX = 100
 """Binary values can resemble any number of schema IDs. After this many failed lookups, no more are made."""
 
+_GUID_FRAME = struct.Struct(">B16s")
+_GUID_MAGIC = 1
+
 _COMPILING = Lock()  # protoc redirects the process's standard error
 
 
@@ -27,6 +32,7 @@ class RegisteredSchema:
     """A schema with its ID. `format` is avro, protobuf or json. All methods raise ValueError and LabError."""
 
     schema_id: int
+    """0 if it was found by its GUID."""
     format: str
     text: str
     imports: tuple[tuple[str, str], ...]
@@ -75,21 +81,35 @@ def schema_id_in(content: bytes) -> int | None:
     return schema_id if magic == MAGIC and schema_id > 0 else None
 
 
+def with_header_frame(content: bytes, header: bytes) -> tuple[UUID, bytes] | None:
+    """Return the GUID in a schema ID header, and the field in the usual wire format, or None without a GUID.
+
+    The rest of the header is what otherwise follows the ID: the indexes of a Protobuf message type.
+    """
+    if len(header) < _GUID_FRAME.size:
+        return None
+    magic, guid = _GUID_FRAME.unpack_from(header)
+    if magic != _GUID_MAGIC:
+        return None
+    return UUID(bytes=guid), FRAME.pack(MAGIC, 0) + header[_GUID_FRAME.size :] + content
+
+
 class RegisteredSchemas:
     """Looks up each ID once. Keep it for one request only, because a restarted registry may reuse its IDs."""
 
     def __init__(self, url: str) -> None:
         self.registry = SchemaRegistry(url)
-        self._found: dict[int, RegisteredSchema] = {}
-        self._missing: dict[int, str] = {}
+        self._found: dict[int | UUID, RegisteredSchema] = {}
+        self._missing: dict[int | UUID, str] = {}
 
-    def by_id(self, schema_id: int) -> RegisteredSchema:
+    def by_id(self, schema_id: int | UUID) -> RegisteredSchema:
         """Raises LabError."""
         is_new = schema_id not in self._found and schema_id not in self._missing
         if is_new and len(self._missing) < _MISSING_MAX:
             try:
                 kind, text, imports = self.registry.lookup(schema_id)
-                self._found[schema_id] = RegisteredSchema(schema_id, kind.lower(), text, tuple(imports.items()))
+                number = schema_id if isinstance(schema_id, int) else 0
+                self._found[schema_id] = RegisteredSchema(number, kind.lower(), text, tuple(imports.items()))
             except LabError as error:
                 self._missing[schema_id] = error.cause
         if schema_id not in self._found:

@@ -8,6 +8,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 from typing import Any
+from uuid import UUID
 
 from fencepost.lab.http_proxy import open_url
 from fencepost.lab.schemas.schema_tree import References, SchemaTree
@@ -62,9 +63,10 @@ class SchemaRegistry:
             )
         return text, imports
 
-    def lookup(self, schema_id: int) -> tuple[str, str, dict[str, str]]:
+    def lookup(self, schema_id: int | UUID) -> tuple[str, str, dict[str, str]]:
         """Return a schema's type, followed by what `find` returns. Raises LabError."""
-        response = self._call("GET", f"/schemas/ids/{schema_id}", None)
+        collection = "guids" if isinstance(schema_id, UUID) else "ids"
+        response = self._call("GET", f"/schemas/{collection}/{schema_id}", None)
         return response.get("schemaType", "AVRO"), str(response["schema"]), self._imports(response)
 
     def latest(self, subject: str) -> tuple[int, int] | None:

@@ -177,6 +177,5 @@ class PageScan:
             "epoch": hit.epoch,
             "timestamp": record.timestamp,
             "transaction": hit.transaction,
-            "key": self.decoder.excerpt(record.key, self._folded),
-            "value": self.decoder.excerpt(record.value, self._folded),
+            **self.decoder.excerpts(record, self._folded),
         }

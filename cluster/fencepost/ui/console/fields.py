@@ -6,7 +6,8 @@ import re
 import unicodedata
 from bisect import bisect_left
 from functools import cached_property
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
+from uuid import UUID
 
 import msgspec
 
@@ -14,7 +15,12 @@ from fencepost.base.json_text import on_one_line
 from fencepost.lab.errors import LabError
 from fencepost.protocol.records import Record
 from fencepost.tools.errors import usage
-from fencepost.tools.schemas.registered_schemas import RegisteredSchema, RegisteredSchemas, schema_id_in
+from fencepost.tools.schemas.registered_schemas import (
+    RegisteredSchema,
+    RegisteredSchemas,
+    schema_id_in,
+    with_header_frame,
+)
 
 _EXCERPT_LENGTH = 200
 _BEFORE_MATCH = 14
@@ -29,6 +35,8 @@ class DecodedField(NamedTuple):
     is_binary: bool = False
     schema: RegisteredSchema | None = None
     problem: str = ""
+    message: str | None = None
+    """The Protobuf message type."""
 
     def formatted(self, indent: int = 0) -> str:
         """Return JSON with even spacing and no needless escapes. Numbers keep their digits. Other text is unchanged."""
@@ -61,20 +69,23 @@ class FieldDecoder:
         latest = self.schemas.registry.latest(subject) if self.url else None
         return None if latest is None else (latest[0], self.schemas.by_id(latest[1]))
 
-    def decode(self, content: bytes) -> DecodedField:
-        """Decode a key or value."""
-        if (schema_id := schema_id_in(content)) is None:
+    def decode(self, content: bytes, id_header: bytes = b"") -> DecodedField:
+        """Decode a key or value. As in Confluent's deserializers, an ID in a header precedes one in the content."""
+        schema_id: int | UUID | None
+        schema_id, framed = with_header_frame(content, id_header) or (schema_id_in(content), content)
+        if schema_id is None:
             return plain_field(content)
         try:
             schema = self.schemas.by_id(schema_id)
-            return DecodedField(schema.decode(content), schema=schema)
+            return DecodedField(schema.decode(framed), schema=schema, message=schema.message_of(framed))
         except (LabError, ValueError, RecursionError) as error:
             reason = error.cause if isinstance(error, LabError) else error
             return plain_field(content)._replace(problem=f"Not decoded with schema {schema_id}: {reason}")
 
     def matches(self, record: Record, folded: str) -> bool:
         """Whether a record contains a folded text, as it is stored or as it is shown."""
-        fields = [(field, self.decode(field)) for field in (record.value, record.key) if field is not None]
+        parts = (record.value, id_header_of(record, "value")), (record.key, id_header_of(record, "key"))
+        fields = [(content, self.decode(content, header)) for content, header in parts if content is not None]
         self.undecoded += any(field.problem for _, field in fields)
         for content, field in fields:
             other_form = content.decode(errors="replace") if field.is_binary else field.formatted()
@@ -86,11 +97,18 @@ class FieldDecoder:
             for text in (plain_field(value or b"").text, (value or b"").decode(errors="replace"))
         )
 
-    def excerpt(self, content: bytes | None, folded: str) -> dict[str, Any] | None:
+    def excerpts(self, record: Record, folded: str = "") -> dict[str, Any]:
+        """Return the key and value for a row of the table."""
+        return {
+            "key": self.excerpt(record.key, folded, id_header_of(record, "key")),
+            "value": self.excerpt(record.value, folded, id_header_of(record, "value")),
+        }
+
+    def excerpt(self, content: bytes | None, folded: str, id_header: bytes = b"") -> dict[str, Any] | None:
         """Return a field for a row of the table: its start, or the part that a search has found."""
         if content is None:
             return None
-        field = self.decode(content)
+        field = self.decode(content, id_header)
         text = field.formatted()
         position = fold(text).find(folded) if folded else 0
         if position > 0 and not text.isascii():  # folding changes the length
@@ -102,21 +120,34 @@ class FieldDecoder:
             "text": shown,
             "is_binary": field.is_binary,
             "bytes": len(content),
-            "has_schema_id": schema_id_in(content) is not None,
+            "has_schema_id": bool(id_header) or schema_id_in(content) is not None,
             "problem": field.problem,
         }
 
-    def whole(self, content: bytes | None, *, is_header: bool = False) -> dict[str, Any]:
+    def whole(self, content: bytes | None, id_header: bytes = b"", *, is_header: bool = False) -> dict[str, Any]:
         """Return all of a field. `draft` sends the same bytes again, unless the field `is_inexact`."""
         if content is None:
             return {"draft": {"format": "null", "text": ""}}
-        field = plain_field(content) if is_header else self.decode(content)
+        field = plain_field(content) if is_header else self.decode(content, id_header)
         shown = {"text": field.formatted(2), "hex": content.hex(" "), "bytes": len(content), "problem": field.problem}
         if (schema := field.schema) is None:
-            return {**shown, "draft": {"format": "hex" if field.is_binary else "text", "text": field.text}}
+            return {**shown, "draft": _plain_draft(content)}
+        shown |= {"format": schema.format, "message": field.message}
+        if not schema.schema_id:  # the record's header names the schema, so the field must get no ID of its own
+            return {**shown, "draft": _plain_draft(content)}
         text = field.text if schema.format == "json" else field.formatted(2)
-        draft = {"format": "schema", "text": text, "schema_id": schema.schema_id, "message": schema.message_of(content)}
-        return {**shown, "format": schema.format, "draft": draft, "is_inexact": not _encodes_to(content, schema, text)}
+        draft = {"format": "schema", "text": text, "schema_id": schema.schema_id, "message": field.message}
+        return {**shown, "draft": draft, "is_inexact": not _encodes_to(content, schema, text)}
+
+
+def id_header_of(record: Record, part: Literal["key", "value"]) -> bytes:
+    """Return the header in which Confluent's serializers can name the schema of a key or value. It may be empty."""
+    return dict(record.headers).get(f"__{part}_schema_id") or b""
+
+
+def _plain_draft(content: bytes) -> dict[str, str]:
+    field = plain_field(content)
+    return {"format": "hex" if field.is_binary else "text", "text": field.text}
 
 
 def _encodes_to(content: bytes, schema: RegisteredSchema, text: str) -> bool:

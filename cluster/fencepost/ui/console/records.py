@@ -15,6 +15,7 @@ from fencepost.lab.errors import LabError
 from fencepost.protocol.records import Record
 from fencepost.tools.records.partition_reader import PartitionReader
 from fencepost.ui.console.connection import ClusterConnection
+from fencepost.ui.console.fields import id_header_of
 from fencepost.ui.console.requests import ConsoleRequest, Int32, Int64, TopicName
 
 
@@ -54,8 +55,8 @@ class RecordContent(_AtPlace):
                 return {
                     "timestamp": record.timestamp,
                     "transaction": batch.transaction,
-                    "key": decoder.whole(record.key),
-                    "value": decoder.whole(record.value),
+                    "key": decoder.whole(record.key, id_header_of(record, "key")),
+                    "value": decoder.whole(record.value, id_header_of(record, "value")),
                     "headers": [[name, decoder.whole(value, is_header=True)] for name, value in record.headers],
                 }
         return {"absence": "compacted"}
@@ -77,8 +78,7 @@ class RecordExcerpts(ConsoleRequest):
         for key, offsets in wanted.items():
             with suppress(LabError):  # the partition is offline or deleted, which the views show
                 for epoch, record in _records_at(cluster.reader(key), offsets):
-                    fields = {"key": decoder.excerpt(record.key, ""), "value": decoder.excerpt(record.value, "")}
-                    found[*key, record.offset, epoch] = fields
+                    found[*key, record.offset, epoch] = decoder.excerpts(record)
         return {"records": [found.get(place) for place in self.places]}
 
 

@@ -58,18 +58,24 @@ const pairs = (rows) =>
 const shown = (field) => (showsHex ? field.hex : field.text) ?? "";
 
 /** @param {WholeField} field */
+const isBinary = ({ format, draft }) => !format && draft.format === "hex";
+
+/** @param {WholeField} field */
+function kindOf(field) {
+  const { format, message, draft } = field;
+  if (!format) return isBinary(field) ? "Binary" : "Text";
+  const schema = draft.schema_id ? `schema ${draft.schema_id}` : "schema named in a header";
+  return `${FORMATS[format]}${message ? ` ${message}` : ""}, ${schema}`;
+}
+
+/** @param {WholeField} field */
 const inline = (field) =>
   field.bytes
-    ? [field.draft.format === "hex" && h("i", {}, "binary "), h("bdi.verbatim", {}, shown(field))]
+    ? [isBinary(field) && h("i", {}, "binary "), h("bdi.verbatim", {}, shown(field))]
     : h("i", {}, field.bytes === 0 ? "empty" : "null");
 
 /** @param {Session} session @param {WholeRecord} record */
 function content(session, { key, value, headers, timestamp, transaction }) {
-  const kind = value.format
-    ? `${FORMATS[value.format]}, schema ${value.draft.schema_id}`
-    : value.draft.format === "hex"
-      ? "Binary"
-      : "Text";
   const toggleHex = () => {
     showsHex = !showsHex;
     session.update();
@@ -83,7 +89,7 @@ function content(session, { key, value, headers, timestamp, transaction }) {
           h(
             "p.soft",
             {},
-            `${kind}, ${count(value.bytes, "byte")}. `,
+            `${kindOf(value)}, ${count(value.bytes, "byte")}. `,
             button(showsHex ? "Hide bytes" : "Show bytes", toggleHex, "link"),
           ),
         ],
@@ -143,7 +149,10 @@ export function recordPanel(brokers, place) {
       {},
       record && [
         button("Edit and resend", () => openSend(brokers, topic, "", { ...record, partition }), "plain"),
-        copyButton(session, showsHex ? shown(record.value) : record.value.draft.text),
+        copyButton(
+          session,
+          showsHex || record.value.draft.format === "hex" ? shown(record.value) : record.value.draft.text,
+        ),
         button("Move a group to here…", () => openReset(brokers, move), "plain", { disabled: !listing.groups.length }),
       ],
     ),

@@ -21,6 +21,8 @@ type WholeField = {
   bytes?: number;
   problem?: string;
   format?: string;
+  /** The Protobuf message type. */
+  message?: string | null;
   is_inexact?: boolean;
 };
 type WholeRecord = {
