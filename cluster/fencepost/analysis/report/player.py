@@ -45,6 +45,7 @@ _CLIENT_KEYS = (
 _CLIENT_CONFIGS = (
     "batch.size",
     "linger.ms",
+    "queue.buffering.max.ms",
     "enable.idempotence",
     "enable.auto.commit",
     "isolation.level",

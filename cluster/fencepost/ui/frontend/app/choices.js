@@ -158,6 +158,8 @@ export function settingChoices(player, target) {
   const configs = (name, fallback, texts) =>
     alternatives(`clients/${target}/config/${name}`, config[name] ?? fallback, texts);
   const isTransactional = "transactional-id" in workload;
+  const lingerName = "queue.buffering.max.ms" in config ? "queue.buffering.max.ms" : "linger.ms";
+  const defaultBatchSize = workload.library === "librdkafka" ? 1_000_000 : 16384;
   if (workload["share-group"]) return [];
   if (workload.produce)
     return [
@@ -172,8 +174,8 @@ export function settingChoices(player, target) {
       ...(isTransactional || acks !== "all"
         ? []
         : configs("enable.idempotence", isJava, { true: "Enable idempotence", false: "Disable idempotence" })),
-      ...configs("linger.ms", isJava ? 5 : 0, { 0: "Send each batch at once", 500: "Collect records for 500 ms" }),
-      ...configs("batch.size", 16384, { 256: "Use small batches", 16384: "Use the default batch size" }),
+      ...configs(lingerName, isJava ? 5 : 0, { 0: "Send each batch at once", 500: "Collect records for 500 ms" }),
+      ...configs("batch.size", 16384, { 256: "Use small batches", [defaultBatchSize]: "Use the default batch size" }),
     ];
   if (workload.consume)
     return [
@@ -182,10 +184,14 @@ export function settingChoices(player, target) {
         read_uncommitted: "Read open and aborted transactions too",
       }),
       ...(workload.consume && workload.group && String(config["enable.auto.commit"]) !== "true"
-        ? alternatives(`clients/${target}/commit`, workload.commit ?? (isJava ? "" : "after"), {
-            before: "Commit before processing",
-            after: "Commit after processing",
-          })
+        ? alternatives(
+            `clients/${target}/commit`,
+            workload.commit ?? (workload.library === "aiokafka" ? "after" : ""),
+            {
+              before: "Commit before processing",
+              after: "Commit after processing",
+            },
+          )
         : []),
     ];
   const { nodes, minIsr, topic } = assignmentOf(player.get, target);

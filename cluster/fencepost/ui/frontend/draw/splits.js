@@ -3,10 +3,14 @@
 import { listed, naturalOrder, shorten } from "../format.js";
 import { sum } from "../model/arrays.js";
 import { listedClients } from "../model/parties.js";
-import { faultsOf, names } from "../model/state.js";
+import { blockingFault, faultsOf, names } from "../model/state.js";
 import { textWidth } from "./drawing.js";
 
-/** @typedef {{sides: string[][], isIsolation: boolean}} Split */
+/**
+ * In an isolation, the last side has all that are still connected. Unless a split `isTotal`, some are on no side, and
+ * reach every side.
+ * @typedef {{sides: string[][], isIsolation: boolean, isTotal: boolean}} Split
+ */
 
 const GAP = 34;
 const SPLITS_MAX = 3;
@@ -14,20 +18,41 @@ const SPLITS_MAX = 3;
 /** @param {number} index */
 const sideName = (index) => `side ${String.fromCharCode(65 + index)}`;
 
-/** The active splits, without Fencepost's own clients. Each isolated node is a side of its own. @param {Player} player @returns {Split[]} */
+/** The groups between which a fault lets no call pass. @param {Fault} fault @param {string[]} members */
+function separatedGroups(fault, members) {
+  const groups = [];
+  const unplaced = new Set(members);
+  for (const first of unplaced) {
+    unplaced.delete(first);
+    const group = [first];
+    // The loop also visits the members that it adds.
+    for (const member of group)
+      for (const other of unplaced) {
+        if (blockingFault([fault], member, other)) continue;
+        unplaced.delete(other);
+        group.push(other);
+      }
+    groups.push(group.sort(naturalOrder));
+  }
+  return groups;
+}
+
+/** Those that a fault names first are on the first side, unless it only isolates some. @param {Fault} fault @param {string[]} known @returns {Split} */
+function splitOf(fault, known) {
+  const inOrder = [...new Set([...fault.sides.flat(), ...fault.targets, ...known])];
+  const members = inOrder.filter((name) => known.includes(name) && fault.affects(name));
+  const sides = separatedGroups(fault, members);
+  const isTotal = members.length === known.length;
+  const isIsolation = isTotal && sides.filter((side) => side.length > 1).length === 1;
+  return { sides: isIsolation ? sides.toSorted((a, b) => a.length - b.length) : sides, isIsolation, isTotal };
+}
+
+/** The active splits, by the links that each fault cuts, and without Fencepost's own clients. @param {Player} player @returns {Split[]} */
 export function splitsOf(player) {
   const { get } = player;
   const known = [...new Set([...names(get, "nodes"), ...listedClients(player)])];
   return faultsOf(get)
-    .filter(({ verb }) => verb === "partition" || verb === "isolate")
-    .map(({ verb, targets, sides }) => {
-      const isIsolation = verb === "isolate";
-      const all = isIsolation
-        ? [...targets.map((name) => [name]), known.filter((name) => !targets.includes(name))]
-        : sides;
-      const shown = all.map((side) => side.filter((name) => known.includes(name)).sort(naturalOrder));
-      return { isIsolation, sides: shown.filter((side) => side.length) };
-    })
+    .map((fault) => splitOf(fault, known))
     .filter(({ sides }) => sides.length > 1);
 }
 
@@ -43,7 +68,8 @@ export function sideOf(splits, node) {
 }
 
 /** @param {Split} split */
-export function splitText({ sides, isIsolation }) {
+export function splitText({ sides, isIsolation, isTotal }) {
+  if (!isTotal) return `A network split separates ${listed(sides[0], 3)} from ${listed(sides.slice(1).flat(), 3)}`;
   const cutOff = isIsolation ? sides.slice(0, -1).flat() : sides.toSorted((a, b) => a.length - b.length)[0];
   return `A network split cuts off ${listed(cutOff, 3)}`;
 }

@@ -250,11 +250,18 @@ export const placeIn = (partition, offset) => ({
   epoch: epochAt(partition.log, offset),
 });
 
+/** The stated configs, with those of librdkafka's defaults that the views would mistake. @param {Json} workload @returns {Record<string, Json>} */
+function configOf({ library, config = {} }) {
+  if (library !== "librdkafka") return config;
+  const linger = config["queue.buffering.max.ms"] ?? 5;
+  return { "linger.ms": linger, "batch.size": 1_000_000, "isolation.level": "read_committed", ...config };
+}
+
 /** A client as the brokers observed it, with its settings from the scenario. @param {Player} player @param {string} name */
 export function clientOf(player, name, get = player.get) {
   /** @type {Get} */ const field = (key) => get(`client/${name}/${key}`);
   const workload = player.head.clients?.[name] ?? {};
-  /** @type {Record<string, Json>} */ const config = workload.config ?? {};
+  const config = configOf(workload);
   return {
     name,
     workload,
@@ -384,7 +391,9 @@ export function faultsOf(get) {
   return rows.map(([id, verb, targets, since, sides, cuts, text]) => {
     /** @param {string} a @param {string} b */
     const blocks = (a, b) => cuts.some(([from, to, spared]) => has(from, spared, a) && has(to, spared, b));
-    return { id, verb, targets, since, sides, text, blocks, isCut: cuts.length > 0 };
+    /** Whether it cuts any link of a node or client. @param {string} name */
+    const affects = (name) => cuts.some(([from, to, spared]) => has(from, spared, name) || has(to, spared, name));
+    return { id, verb, targets, since, sides, text, blocks, affects, isCut: cuts.length > 0 };
   });
 }
 
