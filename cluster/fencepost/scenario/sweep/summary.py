@@ -10,6 +10,7 @@ from typing import Any
 from fencepost.analysis.report.check_findings import checks_sentence, failed_checks, led_by_checks
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import harm_amounts, in_order
+from fencepost.analysis.report.figures.one_table import repeated_times
 from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.summary.of_table import table_summary
 from fencepost.analysis.verdicts import PASS
@@ -32,6 +33,8 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
     plan, table = results.plan, results.table()
     if chosen := [figure for figure in in_order([*table.columns, *table.others]) if figure.title in titles]:
         table = replace(table, columns=chosen)
+    repeated = set() if chosen else repeated_times(table, table.columns, plan.figures)
+    table = replace(table, columns=[figure for figure in table.columns if figure not in repeated])
     runs_by_row = [
         [_run(run, results.replay(run)) for run in sorted(runs, key=_severity, reverse=True)]
         for runs in results.by_combination()
@@ -42,7 +45,7 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
     # The failures of a successful search are its evidence, which the headline has.
     problems = () if recommended and results.verdict is PASS else with_rows(table, results.by_combination(), _problems)
     shown = {(figure.kind, table.cells(figure)) for figure in table.columns}
-    further = () if chosen else results.wide_table().columns
+    further = [] if chosen else [figure for figure in results.wide_table().columns if figure not in repeated]
     minor = [figure for figure in further if (figure.kind, table.cells(figure)) not in shown]
     wide_table = replace(table, columns=[*table.columns, *minor])
     summary = table_summary(wide_table, runs_by_row, main=() if chosen else table.columns)
@@ -90,7 +93,10 @@ def _headlines(results: SweepResults) -> list[str]:
         )
         for row, runs in zip(table.rows, results.by_combination(), strict=True)
     ]
-    lines = led_by_checks(checks_sentence(rows), lines, has_loss=any(table.values(LOST)))
+    finding, has_loss = checks_sentence(rows), any(table.values(LOST))
+    # The other variants' lines would each repeat that nothing was lost.
+    is_table_enough = bool(finding) and not has_loss
+    lines = led_by_checks(finding, lines[:1] if is_table_enough else lines, has_loss=has_loss)
     if not results.is_complete:
         lines[0] = f"After {results.run_count:,} of {results.plan.run_count:,} runs: {lines[0]}"
     return lines

@@ -305,14 +305,23 @@ class Figure(NamedTuple):
             return f"{value:.1f} ms" if value < 10 else f"{value:.0f} ms"
         return wait_text(value / 1000)
 
-    def range_text(self, amounts: Sequence[Amount]) -> str:
+    def seconds(self, value: float) -> float:
+        """Convert a time from the figure's unit."""
+        return value / 1000 if self.definition.unit == "ms" else value
+
+    def _text_in_seconds(self, value: float) -> str:
+        seconds = self.seconds(value)
+        return f"{seconds:.2g} s" if seconds < 0.0995 else duration_text(seconds)
+
+    def range_text(self, amounts: Sequence[Amount], *, in_seconds: bool = False) -> str:
         """Format the least and the greatest of some amounts, such as `9.0 to 9.3 s`."""
+        text = self._text_in_seconds if in_seconds else self.text
         values = [amount.value for amount in amounts]
         if self.definition.unit == "runs":
             return f"{sum(values):.0f} of {len(values)}"
         least = min(values)
-        low = max(amount for amount in amounts if amount.value == least).text(self.text)
-        high = Amount.greatest(amounts).text(self.text)
+        low = max(amount for amount in amounts if amount.value == least).text(text)
+        high = Amount.greatest(amounts).text(text)
         if low == high:
             return low
         _, space, unit = high.partition(" ")

@@ -40,12 +40,20 @@ def brief(table: Table, checked: Collection[Figure], chosen: Collection[Figure] 
     lacks_repeats = table.values(_REPEATED) and all(figure.kind != "repeated" for figure in columns)
     if lacks_repeats and LOST in columns and not chosen:
         columns.add(_REPEATED)
-    measured = [figure for figure in columns if figure.is_time and figure.kind != "checked_time"]
-    terms = [figure for figure in columns if figure.kind == "checked_time"]
-    columns -= {term for term in terms if any(_repeats(table, term, figure) for figure in measured)}
-    columns -= {wait for wait in measured if wait not in chosen and _is_shown_by_checks(table, wait, columns)}
+    columns -= repeated_times(table, columns, chosen)
     waits_first = sorted(in_order(columns), key=lambda figure: figure.kind != "wait")
     return replace(table, columns=waits_first, others=in_order({*table.columns, *table.others} - columns))
+
+
+def repeated_times(table: Table, columns: Collection[Figure], chosen: Collection[Figure] = ()) -> set[Figure]:
+    """Return the columns that would give a wait a second figure: either a check's value, or the measured one."""
+    measured = [figure for figure in columns if figure.is_time and figure.kind != "checked_time"]
+    terms = {figure for figure in columns if figure.kind == "checked_time"}
+    repeated = {term for term in terms if any(_repeats(table, term, figure) for figure in measured)}
+    shown_terms = terms - repeated
+    return repeated | {
+        wait for wait in measured if wait not in chosen and _is_shown_by_checks(table, wait, shown_terms)
+    }
 
 
 def _repeats(table: Table, term: Figure, figure: Figure) -> bool:

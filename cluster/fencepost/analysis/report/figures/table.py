@@ -14,7 +14,6 @@ from fencepost.analysis.report.figures.measurement import (
     Figures,
     amounts_of,
     in_order,
-    range_of,
     values_of,
 )
 
@@ -64,11 +63,11 @@ class Row:
         """Whether a figure is harm in any run."""
         return any(figure in run.harmful for run in self.runs)
 
-    def cell(self, figure: Figure) -> str:
+    def cell(self, figure: Figure, *, in_seconds: bool = False) -> str:
         """Return the range of a figure. `?` stands for unknown values, and `-` for nothing to measure."""
         if not self.values(figure):
             return "?" if self.has_unknown(figure) else "-"
-        text = range_of(figure, self.runs)
+        text = figure.range_text(self.amounts(figure), in_seconds=in_seconds)
         periods = {run.periods[figure] for run in self.runs if figure in run.periods}
         if max(periods, default=0) > 1:
             text += f" in {'up to ' if len(periods) > 1 else ''}{max(periods)} periods"
@@ -101,6 +100,10 @@ class Table:
     def cells(self, figure: Figure) -> tuple[str, ...]:
         """Return the text of a figure in each row."""
         return tuple(row.cell(figure) for row in self.rows)
+
+    def reaches_seconds(self, figure: Figure) -> bool:
+        """Whether a column has a time of a second or more. Milliseconds beside it would look larger."""
+        return figure.is_time and figure.seconds(max(self.values(figure), default=0)) >= 1
 
     def differs(self, figure: Figure) -> bool:
         """Whether a figure differs between any two runs."""

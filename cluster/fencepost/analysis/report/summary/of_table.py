@@ -28,12 +28,15 @@ def table_summary(
     main = main or _main_columns(table)
     greatest = {figure: max(table.values(figure), default=0) for figure in table.columns}
 
+    long_times = set(filter(table.reaches_seconds, table.columns))
+
     def column(figure: Figure) -> dict[str, Any]:
         return {"title": figure.title, "sentence": figure.definition.sentence, "is_minor": figure not in main}
 
     def cell(row: Row, figure: Figure) -> dict[str, Any]:
         share = (row.median(figure) or 0) / (greatest[figure] or 1)
-        return {"text": row.cell(figure), "share": round(share, 3), "is_harm": table.is_worse(row, figure)}
+        text = row.cell(figure, in_seconds=figure in long_times)
+        return {"text": text, "share": round(share, 3), "is_harm": table.is_worse(row, figure)}
 
     rows = [
         {
