@@ -40,6 +40,8 @@ clients: {shop: {produce: orders, rate: 10/s, config: {linger.ms: 5}}}
 expect: [{id: quick, finally: delay(shop) < 250ms}]
 """
 SLOW_LINK = "variants: {far: {patch: {steps: [{at: 0s, slow: shop -> b1, latency: 10ms}]}}}\n"
+_OFFERED_SETTINGS = """async () => (await import("/static/app/choices.js"))
+  .settingChoices(session.player, "shop").map(({ set }) => set)"""
 MARKUP = "<img src=x onerror=alert(1)>"
 _VIOLATIONS = """async () => (await axe.run({ resultTypes: ["violations"] })).violations
   .map(({ id, nodes }) => [id, nodes[0].html])"""
@@ -181,6 +183,49 @@ def test_result_is_outdated_from_the_first_key_until_run(page: Page, url: str, h
     expect(acks).to_have_value("all")
 
 
+def test_mistake_marks_its_field_and_is_named_by_its_label_except_beside_the_yaml(page: Page, url: str) -> None:
+    user = opened(page, f"{url}&{Source(text=LINGERING).query}")
+    marked, mistakes = page.locator("input[aria-invalid=true]"), page.locator("#mistakes")
+    user.enter("seeds", "100000")
+    expect(marked).to_have_id("seeds")
+    expect(mistakes).to_contain_text("1 combination and 100,000 runs")
+    user.enter("seeds", "1")
+
+    user.find_setting("orders min.insync.replicas")
+    user.enter("Topic orders: min.insync.replicas", "5")
+    expect(marked).to_have_value("5")
+    expect(mistakes).to_have_text("“min.insync.replicas” of “Topic orders”: 5 acts as 1, because orders has 1 replica")
+    expect(page.locator("#run-experiment")).to_be_enabled()
+
+    user.enter("Producer shop: linger.ms", "-1")
+    expect(mistakes).to_contain_text("“linger.ms” of “Producer shop”: ")
+    user.press("Edit as YAML")
+    expect(mistakes).to_contain_text("clients/shop: config/linger.ms: ")
+
+
+def test_table_has_one_column_and_one_unit_for_a_wait_and_its_seeds_are_in_order(page: Page, url: str) -> None:
+    text = LINGERING.replace("250ms", "5s").replace("duration: 1s", "duration: 2s")
+    user = opened(page, f"{url}&{Source(text=text).query}&vary=linger.ms=20,1500&seeds=3")
+    expect(page.locator("#selected-run")).to_be_visible()
+    page.get_by_role("button", name=re.compile("Show .* more figure")).click()
+    expect(page.get_by_role("button", name="Fewer figures")).to_be_visible()
+    titles = page.locator("#results thead th").all_inner_texts()
+    (title,) = (title for title in titles if re.search("Longest.* wait|Delay", title))
+    short, long = user.shown(title)
+    assert re.fullmatch(r"0\.0[\d. to]+ s", short) and long == "1.5 s"
+    expect(page.get_by_label("Run to show").locator("option")).to_contain_text(["seed 1", "seed 2", "seed 3"])
+
+
+def test_menu_of_a_librdkafka_producer_changes_its_own_defaults_and_names(page: Page, url: str) -> None:
+    text = LINGERING.replace("config: {linger.ms: 5}", "library: librdkafka, config: {queue.buffering.max.ms: 0}")
+    opened(page, f"{url}&{Source(text=text).query}")
+    offered = page.evaluate(_OFFERED_SETTINGS)
+    assert [change for change in offered if "/config/" in change] == [
+        f"clients/shop/config/{change}"
+        for change in ("enable.idempotence=true", "queue.buffering.max.ms=500", "batch.size=256")
+    ]
+
+
 def test_yaml_survives_a_mistake_and_a_reload_and_travels_in_a_link(page: Page, url: str, home: Path) -> None:
     user, editor = opened(page, url, "own.yaml"), page.get_by_label("Scenario", exact=True)
     user.enter("seeds", "2")
@@ -275,7 +320,7 @@ def test_suggested_check_is_added_by_its_button(page: Page, url: str) -> None:
     expect(page.get_by_label(re.compile("Outages of .* last less than: limit"))).to_be_in_viewport()
     user.press("Run")
     expect(page.locator("#result > .verdict")).to_contain_text("FAIL")
-    expect(page.get_by_role("button", name="Find settings")).to_have_count(0)  # it has no variants
+    expect(page.get_by_role("button", name="Find settings")).to_be_visible()
 
 
 @pytest.mark.extended
@@ -385,7 +430,7 @@ def test_typed_text_stays_in_its_field_until_it_is_applied(page: Page, url: str)
     for wrong in ("[0, 1", "*", "2"):
         user.enter("Producer p1: acks", wrong)
         expect(marked).to_have_value(wrong)
-        expect(mistakes).to_contain_text(re.compile("p1(: |/)acks"))
+        expect(mistakes).to_contain_text(re.compile("p1: acks|“acks” of “Producer p1”"))
     page.route("**/api/jobs", lambda route: route.fulfill(status=503, body="Unavailable"), times=1)
     user.enter("Producer p1: acks", "1")
     expect(marked).to_have_value("1")

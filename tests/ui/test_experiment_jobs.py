@@ -127,6 +127,9 @@ def test_invalid_value_stays_until_a_second_edit_makes_it_valid() -> None:
     assert not form_after(form["query"], typed("cluster/topics/orders/replication-factor", "2"))["problems"]
 
 
+WAIT_FROM_50_S = {"id": "late", "always": "delay(shop) < 5s", "between": ["50s", "end"]}
+
+
 @pytest.mark.parametrize(
     ("edits", "mistaken"),
     [
@@ -137,6 +140,9 @@ def test_invalid_value_stays_until_a_second_edit_makes_it_valid() -> None:
         ([{"verb": "kill", "target": "b1"}, typed("steps/kill/at", "500s")], ["steps/kill/at"]),
         ([{"check": {"id": "c", "always": "delay(shop) < 1s"}}, typed("expect/c/always", "")], ["expect/c/always"]),
         ([typed("clients/shop/config/linger.ms", "1..9")], []),
+        ([{"seeds": "100000"}, typed("duration", "9s")], ["seeds"]),
+        ([{"seeds": "3"}, {"verb": "kill", "target": "b1"}, typed("duration", "2s")], ["duration"]),
+        ([{"check": WAIT_FROM_50_S}, typed("duration", "50s")], ["duration"]),
     ],
 )
 def test_mistake_marks_only_its_own_field(edits: list[dict[str, Any]], mistaken: list[str]) -> None:
@@ -318,10 +324,36 @@ def test_seed_that_overrides_the_text_is_stated_and_can_be_removed() -> None:
     assert form_after(form["query"], {"plain": True})["command"] == "fencepost run own-edited.yaml"
 
 
+def warning_after(query: str, path: str, text: str) -> str:
+    form = form_after(query, typed(path, text))
+    assert not form["problems"]
+    return settings(form)[path]["warning"]
+
+
 def test_broker_config_that_the_topic_overrides_has_a_warning() -> None:
-    (warning,) = form_after("scenario=starter", typed("cluster/config/min.insync.replicas", "3"))["warnings"]
-    assert "has no effect on a topic that overrides it" in warning
-    assert not form_after(Source(text=OWN).query, typed("cluster/config/min.insync.replicas", "3"))["warnings"]
+    path = "cluster/config/min.insync.replicas"
+    assert "has no effect on a topic that overrides it" in warning_after("scenario=starter", path, "3")
+    assert not warning_after(Source(text=OWN).query, path, "1")
+
+
+def test_minimum_isr_above_the_replication_factor_has_a_warning() -> None:
+    path = "cluster/topics/orders/config/min.insync.replicas"
+    assert warning_after("scenario=starter", path, "4").endswith("4 acts as 3, because orders has 3 replicas")
+    assert not warning_after("scenario=starter", path, "3")
+
+
+def test_check_that_begins_before_the_end_of_the_run_is_no_mistake() -> None:
+    assert not form_after("scenario=starter", {"check": WAIT_FROM_50_S}, typed("duration", "51s"))["problems"]
+
+
+def test_offered_limit_of_a_new_group_also_covers_the_join_of_added_instances() -> None:
+    def offered(*edits: dict[str, Any]) -> list[str]:
+        return [offer["text"] for offer in form_after("scenario=starter", *edits)["checks"]]
+
+    assert "Reads of billing wait less than 5s" in offered()
+    new_group = typed("clients/billing/committed", "")
+    assert "Reads of billing wait less than 8s" in offered(new_group)
+    assert offered(new_group) == offered(new_group, typed("clients/billing/instances", "3"))
 
 
 @pytest.mark.parametrize(("addition", "file"), [("", "starter"), ("seed: 2\n", "starter-edited.yaml")])

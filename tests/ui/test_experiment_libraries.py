@@ -26,3 +26,14 @@ def test_choosing_librdkafka_offers_its_configs_with_their_defaults():
     rows = rows_of(edited(draft, {"path": library.path, "index": 0, "typed": "librdkafka"}))
     assert (rows["socket.timeout.ms"].default, rows["enable.idempotence"].default) == ("60000", "false")
     assert rows.keys().isdisjoint({"max.block.ms", "queue.buffering.max.ms", "debug", "socket.keepalive.enable"})
+
+
+def test_help_of_a_librdkafka_config_has_its_own_values_and_the_names_that_a_user_may_search_for():
+    text = TEXT.replace("{produce: orders}", "{consume: orders, group: billing, library: LIBRARY}")
+    java, librdkafka = (
+        rows_of(open_draft(Source(text=text.replace("LIBRARY", name)))) for name in ("java", "librdkafka")
+    )
+    assert "none" in java["auto.offset.reset"].help and "error" not in java["auto.offset.reset"].help
+    assert "error" in librdkafka["auto.offset.reset"].help and "none" not in librdkafka["auto.offset.reset"].help
+    assert "Replaces Java's fetch.max.wait.ms." in librdkafka["fetch.wait.max.ms"].help
+    assert "Also named fetch.message.max.bytes." in librdkafka["max.partition.fetch.bytes"].help

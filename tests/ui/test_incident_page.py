@@ -57,7 +57,7 @@ def run_all_variants(home: Path, name: str) -> tuple[list[str], Path]:
 def assert_symptom_and_both_runs(page) -> None:
     page.get_by_text("With the fix", exact=True).wait_for()
     expect(page.locator("h1:visible")).to_have_text(SYMPTOM)
-    for text in ("The incident", "The broker pauses.", "Shorten the pause.", "step stall: for=500ms"):
+    for text in ("The incident", "The broker pauses.", "Shorten the pause.", "step stall: for=500ms (was 3s)"):
         expect(page.get_by_text(text, exact=True)).to_be_in_viewport()
     assert "PASS" not in page.locator("main").inner_text()
 
@@ -73,6 +73,15 @@ def test_fix_joins_without_a_click_and_the_rest_opens_on_request(page, url):
     page.get_by_role("button", name="Compare all figures with the fix").click()
     expect(page.locator("#results")).to_contain_text("passed")
     expect(page.locator("#selected-run")).to_contain_text("Fix in this run")
+
+
+def test_fix_names_the_default_that_it_replaces_and_has_a_field(page, url, home):
+    fix = "clients: {p1: {config: {linger.ms: 1}}}, steps: {stall: {for"
+    (home / "default.yaml").write_text(FILES["drawing"].replace("steps: {stall: {for", fix))
+    page.goto(f"{url}&scenario=default.yaml")
+    expect(page.get_by_text("p1: linger.ms=1 (was 5)")).to_be_visible()
+    page.get_by_role("button", name="Change the experiment").click()
+    expect(page.get_by_label("Producer p1: linger.ms", exact=True)).to_have_attribute("placeholder", "5")
 
 
 @pytest.mark.extended_except("chart")

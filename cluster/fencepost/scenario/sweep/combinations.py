@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import chain, combinations, compress, product
 from math import prod
 
+from fencepost.analysis.cluster.wording import noun_for
 from fencepost.analysis.outages.tracking.tracker import is_fault
 from fencepost.analysis.report.figures.definitions import TOTALS, Figure, figure_named
 from fencepost.lab.quantities import SEEDS_MAX
@@ -287,7 +288,8 @@ def check_size(combination_count: int, seed_count: int) -> None:
     """Raise ScenarioError if a sweep exceeds the limits."""
     run_count = combination_count * seed_count
     if combination_count > COMBINATIONS_MAX or run_count > RUNS_MAX:
-        size = f"the sweep has {combination_count:,} combinations and {run_count:,} runs"
+        rows = f"{combination_count:,} {noun_for(combination_count, 'combination')}"
+        size = f"the sweep has {rows} and {run_count:,} runs"
         limit = f"the limit is {COMBINATIONS_MAX:,} combinations and {RUNS_MAX:,} runs"
         raise ScenarioError([f"{size}, and {limit}: use fewer values or seeds"])
 

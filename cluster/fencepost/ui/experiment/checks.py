@@ -46,7 +46,8 @@ def _common_checks(plans: Sequence[Plan]) -> Iterator[tuple[str, Document]]:
         elif client.consume and not (client.group or client.share_group):
             yield "from send to processing", _wait_check("read-wait", name)
     for group in groups:
-        startup_s = to_seconds(max(startup_end_us(plan, group) for plan in plans))
+        # The limit must still hold when the user adds instances.
+        startup_s = to_seconds(max(startup_end_us(plan, group, may_grow=True) for plan in plans))
         hint = "from send to processing" + (", including the new group's first join" if startup_s else "")
         yield hint, _wait_check("read-wait", f"group:{group}", max(_FIRST_LIMIT_S, startup_s))
     for group in groups:
@@ -94,6 +95,20 @@ def unknown_groups(plan: Plan) -> Iterator[str]:
         for name in _GROUP.findall(check.statement):
             if name not in groups and check.expected == "holds" and not check.is_optional:
                 yield f"expect/{check.id}: unknown group {name!r}{did_you_mean(name, groups)}"
+
+
+def late_windows(plan: Plan) -> Iterator[str]:
+    """Yield a problem for each check that would begin only after the run."""
+    duration_us = plan.scenario.duration
+    if any(step.prolongs_run for step in plan.steps):
+        return
+    for check in plan.checks:
+        if check.between is None or check.is_optional:
+            continue
+        since = check.between[0]
+        if not since.step and since.plus_us >= duration_us:
+            begins, lasts = (f"{to_seconds(time_us):g}s" for time_us in (since.plus_us, duration_us))
+            yield f"expect/{check.id}: it begins at {begins}, but the run lasts only {lasts} (duration)"
 
 
 def _statement(check: Document) -> tuple[str, str]:

@@ -9,11 +9,12 @@ from typing import Any
 
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.scenario import Document, Plan, ScenarioError
+from fencepost.scenario.language.keys.lesson import FIX_VARIANT
 from fencepost.ui.experiment.checks import check_limits, check_title
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.faults import action_of, step_title
 from fencepost.ui.experiment.scenario_text import one_value
-from fencepost.ui.experiment.settings import help_for, known_settings
+from fencepost.ui.experiment.settings import help_for, known_settings, setting_warnings
 
 _COMPARED_PLANS_MAX = 20
 _CLIENT_TITLES = {"produce": "Producer", "consume": "Consumer", "transact": "Processor"}
@@ -34,6 +35,8 @@ class FormRow:
     placeholder: str
     help: str
     is_shown: bool
+    warning: str = ""
+    """Why a value that is valid does not do what it says."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +92,7 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
             shown.add(f"{path}/at")
         if kind.is_lasting:
             shown.add(f"{path}/for")
-    shown |= varied.keys()
+    shown |= varied.keys() | (_paths_of_fix(draft) & {*written, *defaults})
     # A value that was cleared keeps its field and its position, unless its step is gone.
     earlier = [
         path
@@ -98,6 +101,7 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
     ]
     shown |= {*earlier, *written} & set(draft.changed_paths)
     rows = dict.fromkeys([*written, *sorted(shown), *defaults])
+    warnings = {} if plan is None else setting_warnings(plan, draft.changed_paths)
     has_repair = any(action_of(step) in _REPAIRS for step in steps.values())
     without_duration = "until undone" if has_repair else "to the end"
     for path in dict.fromkeys([*filter(rows.__contains__, earlier), *rows]):
@@ -108,7 +112,8 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
         values = varied.get(path, (one_value(written[path]),) if path in written else ())
         default = "" if path in written else defaults.get(path, "")
         placeholder = {"for": without_duration, "at": "when?"}.get(label, default or "default")
-        setting = FormRow(path, label, values, default, placeholder, help_for(path), path in shown)
+        meaning, warning = help_for(path, plan), warnings.get(path, "")
+        setting = FormRow(path, label, values, default, placeholder, meaning, path in shown, warning)
         groups[owner].settings.append(setting)
     limit_help = "The check's limit. A time needs a unit, as in 5s or 200ms."
     for path, check in items_of(document, "expect").items():
@@ -117,6 +122,12 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
             for key, limit in check_limits(check).items()
         )
     return list(groups.values())
+
+
+def _paths_of_fix(draft: ExperimentDraft) -> set[str]:
+    """Return the settings that an incident's fix changes."""
+    fix = _mapping(_mapping(draft.written.get("variants")).get(FIX_VARIANT))
+    return {path for path, _ in _leaves(_mapping(fix.get("patch")), "")}
 
 
 def _settings_before_changes(draft: ExperimentDraft) -> dict[str, str]:

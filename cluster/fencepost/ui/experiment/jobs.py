@@ -23,7 +23,6 @@ from fencepost.scenario.explore.process_pool import ProcessPool, worker_count
 from fencepost.scenario.sweep.results import SweepResults
 from fencepost.scenario.sweep.rounds import simulate_all
 from fencepost.scenario.sweep.summary import sweep_summary
-from fencepost.scenario.sweep.variations import override_warning
 from fencepost.ui.experiment.checks import offered_checks
 from fencepost.ui.experiment.commands import command_of, replay_of, scenario_file
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
@@ -149,7 +148,6 @@ def _form(draft: ExperimentDraft) -> dict[str, Any]:
         form["groups"] = list(map(asdict, setting_groups(draft)))
         if (plan := valid_plan(draft)) is not None:
             form["has_programs"] = bool(plan.programs)
-            form["warnings"] = list(filter(None, (override_warning(path, plan) for path in draft.changed_paths)))
             form["targets"] = fault_targets(plan)
             form["stated"] = [] if draft.source.vary else [variation.name for variation in draft.stated.variations]
             form["checks"] = offered_checks([plan, *filter(None, map(valid_plan, _of_each_variant(draft)))])

@@ -7,10 +7,13 @@ from collections.abc import Collection, Iterator, Sequence
 
 from fencepost.scenario import ScenarioError, make_all_plans
 from fencepost.scenario.sweep.combinations import check_stated_sweep
-from fencepost.ui.experiment.checks import unknown_groups
+from fencepost.ui.experiment.checks import late_windows, unknown_groups
 from fencepost.ui.experiment.draft import ExperimentDraft
 
 RANGE_WITHOUT_CHECK = "A range finds the values at which the checks hold, so it needs one. Select + Check."
+
+_SEEDS = "seeds"
+"""The field for the number of seeds, which is no setting of the scenario."""
 
 _COMBINATION = re.compile(r"^with .*?: ")
 
@@ -20,7 +23,7 @@ def validate(draft: ExperimentDraft) -> None:
     if draft.source.text:
         check_stated_sweep(make_all_plans(draft.written)[0])
     sweep, _ = draft.sweep()
-    if problems := list(unknown_groups(draft.plan)):
+    if problems := [*unknown_groups(draft.plan), *late_windows(draft.plan)]:
         raise ScenarioError(problems)
     if sweep.unchecked:
         raise ScenarioError([RANGE_WITHOUT_CHECK])
@@ -32,12 +35,12 @@ def mistaken_paths(draft: ExperimentDraft, problems: Sequence[str], paths: Colle
     mistaken = [path for own in named.values() for path in own]
     present = _without_combinations(problems)
     unplaced = _without_combinations([problem for problem, own in named.items() if not own]) - {RANGE_WITHOUT_CHECK}
-    for name, undone in _with_one_change_undone(draft) if unplaced else ():
+    for changed_paths, undone in _with_one_change_undone(draft) if unplaced else ():
         remaining = _without_combinations(_problems(undone)) - {RANGE_WITHOUT_CHECK}
         # A new problem may merely hide the others.
         if remaining <= present and unplaced - remaining:
-            mistaken += draft.paths_of(name)
-    return [path for path in paths if path in mistaken]
+            mistaken += changed_paths
+    return [path for path in (*paths, _SEEDS) if path in mistaken]
 
 
 def _names(problem: str, path: str) -> bool:
@@ -57,9 +60,11 @@ def _problems(draft: ExperimentDraft) -> Sequence[str]:
     return ()
 
 
-def _with_one_change_undone(draft: ExperimentDraft) -> Iterator[tuple[str, ExperimentDraft]]:
+def _with_one_change_undone(draft: ExperimentDraft) -> Iterator[tuple[list[str], ExperimentDraft]]:
+    if draft.source.seeds:
+        yield [_SEEDS], draft.changed(seeds=1)
     for field in ("changes", "vary"):
         options = getattr(draft.source, field)
         for option in options:
             others = tuple(other for other in options if other != option)
-            yield option.partition("=")[0], draft.changed(**{field: others})
+            yield draft.paths_of(option.partition("=")[0]), draft.changed(**{field: others})

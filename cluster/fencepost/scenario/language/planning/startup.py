@@ -15,10 +15,11 @@ _CATCH_UP_US = 2 * US_PER_SECOND
 """Enough to connect, and to read the records that were sent during the join."""
 
 
-def startup_end_us(plan: Plan, group: str | None = None) -> int:
+def startup_end_us(plan: Plan, group: str | None = None, *, may_grow: bool = False) -> int:
     """Return when a new group, or else every one, has joined and caught up. Without a new group, return 0.
 
-    A coordinator delays a group's first assignment, and does so again if a second member has arrived.
+    A coordinator delays a group's first assignment, and does so again if a second member has arrived. With `may_grow`,
+    the time also suffices if members are added to the scenario.
     """
     running = {plan.clients[name].group for name in running_members(plan.clients)}
     members = Counter(client.group for client in plan.clients.values() if client.group and not client.joins_later)
@@ -26,7 +27,8 @@ def startup_end_us(plan: Plan, group: str | None = None) -> int:
     if not sizes:
         return 0
     delay_us = int(known_values(plan)["cluster/config/group.initial.rebalance.delay.ms"]) * 1000
-    return min(max(sizes), 2) * delay_us + _CATCH_UP_US
+    has_second_member = may_grow or max(sizes) > 1
+    return (2 if has_second_member else 1) * delay_us + _CATCH_UP_US
 
 
 def delay_check(plans: Sequence[Plan], subject: str, limit: str) -> Document:

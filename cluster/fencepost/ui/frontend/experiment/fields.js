@@ -11,13 +11,13 @@ export const fieldId = (path, index) => `value-${encodeURIComponent(path)}-${ind
 /**
  * A field that sends its text on Enter, or when it is left.
  * @param {ExperimentDraft} draft @param {(typed: string) => Json} editOf
- * @param {{id: string, name: string, value: string, help: string, placeholder?: string, style?: string}} options
+ * @param {{id: string, name: string, value: string, help: string, placeholder?: string, style?: string, warning?: string}} options
  */
-export function field(draft, editOf, { id, name, value, help, placeholder = "", style = "" }) {
+export function field(draft, editOf, { id, name, value, help, placeholder = "", style = "", warning = "" }) {
   const typed = draft.typed.get(id);
   const text = typed?.text ?? value;
-  const isMistaken =
-    Boolean(typed?.rejection) || (style !== "more" && Boolean(draft.form?.mistaken.includes(editOf(text).path)));
+  const isNamed = style !== "more" && draft.form?.mistaken.includes(editOf(text).path ?? id);
+  const isMistaken = Boolean(typed?.rejection || warning || isNamed);
   return h(`input.value.${style}`, {
     id,
     "aria-label": name,
@@ -56,7 +56,7 @@ export const labelled = (label, ...controls) =>
 const editAt = (path, index) => (/** @type {string} */ typed) => ({ path, index, typed });
 
 /** @param {ExperimentDraft} draft @param {SettingGroup} group @param {Setting} setting */
-export function valueFields(draft, { title }, { path, label, values, help, placeholder }) {
+export function valueFields(draft, { title }, { path, label, values, help, placeholder, warning }) {
   const isVaried = values.length > 1;
   const shown = values.length ? [...values] : [""];
   // A wrong text stays in view when an earlier value is removed.
@@ -70,6 +70,7 @@ export function valueFields(draft, { title }, { path, label, values, help, place
       help: isVaried ? `Clear a value to remove it. ${help}` : help,
       placeholder: isVaried ? "" : placeholder,
       style: isVaried ? "varied" : "",
+      warning,
     }),
   );
 }

@@ -1,6 +1,15 @@
 // What ui/experiment/jobs.py returns.
 
-type Setting = { path: string; label: string; values: string[]; placeholder: string; help: string; is_shown: boolean };
+type Setting = {
+  path: string;
+  label: string;
+  values: string[];
+  placeholder: string;
+  help: string;
+  is_shown: boolean;
+  /** Why a valid value does not do what it says. */
+  warning: string;
+};
 type SettingGroup = { path: string; title: string; settings: Setting[] };
 type FaultTarget = { target: string; title: string; faults: Record<string, string> };
 type OfferedCheck = { text: string; hint: string; check: Json };
@@ -31,8 +40,6 @@ type ExperimentForm = {
   problems: Mistake[];
   /** The paths of the settings that cause them. */
   mistaken: string[];
-  /** The changes that have no effect. */
-  warnings?: string[];
   command: string;
   file: string;
   download: string;

@@ -1,6 +1,7 @@
 // The scenario as text, and the list of its mistakes.
 
 import { button, byId, h } from "../draw/dom.js";
+import { withLabels } from "./labels.js";
 
 /** @param {ExperimentDraft} draft @param {ExperimentForm} form */
 export function yamlEditor(draft, form) {
@@ -55,13 +56,17 @@ export function mistakes({ error, typed, form, isYaml }) {
   const rejections = [...typed.values()].map(
     ({ name, rejection }) => rejection && `${name} is not applied: ${rejection}`,
   );
-  const remarks = [error, ...rejections, ...(form?.warnings ?? [])].filter(Boolean);
+  const groups = form?.groups ?? [];
+  const warnings = groups.flatMap(({ settings }) => settings.map(({ warning }) => warning));
+  const remarks = [error, ...rejections, ...warnings].filter(Boolean);
   const all = [...remarks.map((text) => ({ text, line: null })), ...(form?.problems ?? [])];
   return h(
     "div.loss",
     { id: "mistakes", role: "alert", tabindex: all.length ? 0 : undefined },
     all.map(({ text, line }) =>
-      h("p", {}, isYaml && line !== null && [button(`Line ${line}`, () => goToLine(line), "link"), ": "], text),
+      isYaml
+        ? h("p", {}, line !== null && [button(`Line ${line}`, () => goToLine(line), "link"), ": "], text)
+        : h("p", {}, withLabels(text ?? "", groups)),
     ),
   );
 }
