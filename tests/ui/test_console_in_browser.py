@@ -300,7 +300,7 @@ def test_records_of_confluents_protobuf_and_json_serializers_are_read_wherever_t
     expect(selected).to_contain_text(f"{of_protobuf}, schema named")
     click(page, "Edit and resend")
     click(page, "Send")
-    expect(selected).to_contain_text(re.compile(f"(?s)parcels-0@4.*<b>tea</b>.*{of_protobuf}, schema named"))
+    expect(selected).to_contain_text(re.compile(f"parcels-0@4.*<b>tea</b>.*{of_protobuf}, schema named", re.S))
 
 
 @pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/install installs axe-core")

@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 from itertools import chain, combinations, compress, product
 from math import prod
 
-from fencepost.analysis.cluster.wording import noun_for
 from fencepost.analysis.outages.tracking.tracker import is_fault
+from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.figures.definitions import TOTALS, Figure, figure_named
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.lab.selectors import did_you_mean

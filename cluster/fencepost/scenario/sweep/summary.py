@@ -47,6 +47,7 @@ def sweep_summary(results: SweepResults, titles: Collection[str] = ()) -> dict[s
     shown = {(figure.kind, table.cells(figure)) for figure in table.columns}
     further = [] if chosen else [figure for figure in results.wide_table().columns if figure not in repeated]
     minor = [figure for figure in further if (figure.kind, table.cells(figure)) not in shown]
+    minor = [figure for figure in minor if figure.kind != "wait" or not repeated_times(table, [*table.columns, figure])]
     wide_table = replace(table, columns=[*table.columns, *minor])
     summary = table_summary(wide_table, runs_by_row, main=() if chosen else table.columns)
     return summary | {

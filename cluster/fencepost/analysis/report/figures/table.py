@@ -102,8 +102,9 @@ class Table:
         return tuple(row.cell(figure) for row in self.rows)
 
     def reaches_seconds(self, figure: Figure) -> bool:
-        """Whether a column has a time of a second or more. Milliseconds beside it would look larger."""
-        return figure.is_time and figure.seconds(max(self.values(figure), default=0)) >= 1
+        """Whether a column has a wait of a second or more. Milliseconds beside it would look larger."""
+        is_wait = figure.definition.unit == "s" or figure.kind == "checked_time"
+        return is_wait and figure.seconds(max(self.values(figure), default=0)) >= 1
 
     def differs(self, figure: Figure) -> bool:
         """Whether a figure differs between any two runs."""
