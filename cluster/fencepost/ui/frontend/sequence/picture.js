@@ -110,7 +110,7 @@ export function sequencePicture({ lanes, rows }, { width, compact = false, selec
     width,
     xOf: (lane) => TIME_WIDTH + ((lanes.indexOf(lane) + 0.5) * (width - TIME_WIDTH)) / lanes.length,
   };
-  let bottom = 0;
+  let bottom = 2;
   const drawn = rows.map((row, index) => {
     const lines = compact ? wrapped(row, width) : [row.text];
     const pitch = (compact ? PITCH.compact : PITCH.full) + (lines.length - 1) * LINE;
@@ -128,7 +128,7 @@ export function sequencePicture({ lanes, rows }, { width, compact = false, selec
       row.api ? arrow(layout, row, y, lines) : note(layout, row, y),
     );
   });
-  const height = bottom + 4;
+  const height = bottom + 2;
   return h(
     "div.sequence-picture",
     {},

@@ -80,7 +80,13 @@ function drawnClients({ onlyClient }, clients) {
 function clientLines(scene, { producers, consumers }, drawn) {
   /** @param {Client & {label: string}} client @param {string[]} facts */
   const line = (client, ...facts) =>
-    h("p.soft", {}, partyName(scene.session, client), ` ${[...facts, problemOf(client)].filter(Boolean).join(", ")}`);
+    h(
+      "p.soft",
+      {},
+      partyName(scene.session, client),
+      ` ${[...facts, problemOf(client)].filter(Boolean).join(", ")}`,
+      scene.marker?.anchor === client.name && h("span.step-marker", {}, scene.marker.text),
+    );
   const lines = [
     ...producers
       .slice(drawn)
