@@ -6,10 +6,10 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from fencepost.scenario.explore.process_pool import ProcessPool, usable_cores
 from fencepost.scenario.tune import text
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.result import TuneResult, result_of
+from fencepost.scenario.tune.result import TuneResult
+from fencepost.scenario.tune.running import Progress, run_search
 from fencepost.ui.experiment.commands import tune_command_of
 from fencepost.ui.experiment.draft import open_draft
 from fencepost.ui.experiment.edits import without_chosen_variant
@@ -34,13 +34,14 @@ def find_settings(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
         require_contained(plan)
     has_file = draft.text == opened.text  # no download has the new text until the answer is applied
     command, next_report_s = tune_command_of(draft) if has_file else "", 0.0
-    with ProcessPool(usable_cores()) as pool:
-        for step, trials in problem.solve(pool):
-            if trials and time.monotonic() >= next_report_s:
-                answer = _answer(result_of(problem, step.finding, trials))
-                emit({"answer": answer, "stage": step.stage, "command": command})
-                next_report_s = time.monotonic() + _REPORT_INTERVAL_S
-    return {"answer": _answer(result_of(problem, step.finding, trials)), "command": command}
+
+    def report(progress: Progress) -> None:
+        nonlocal next_report_s
+        if progress.trials and time.monotonic() >= next_report_s:
+            emit({"answer": _answer(progress.result()), "stage": progress.step.stage, "command": command})
+            next_report_s = time.monotonic() + _REPORT_INTERVAL_S
+
+    return {"answer": _answer(run_search(problem, report).result()), "command": command}
 
 
 def _answer(result: TuneResult) -> dict[str, Any]:
