@@ -152,13 +152,16 @@ class _Search:
         likely = [each for each in tested if each in searched or each not in problem.failure_kinds]
         yield from (_cases_of(likely, seeds[:count]) for count in (1, BRIEF_SEEDS))
         yield [trial.run.case for trial in self._probe.failed({}, _cases_of(problem.variants, seeds[:1]))]
+        trials = self._probe.trials(self._candidate, _cases_of(likely, seeds[:BRIEF_SEEDS]))
+        tight = {trial.run.case.variant for trial in trials if not trial.has_short_waits}
+        likely = [each for each in likely if each in tight]
         yield _cases_of(likely, seeds[:EARLY_SEEDS])
-        yield from (_cases_of(problem.variants, seeds[:count]) for count in (1, BRIEF_SEEDS))
+        yield _cases_of(problem.variants, seeds[:1])
+        yield _cases_of(likely, seeds)
+        yield _cases_of(problem.variants, seeds[:BRIEF_SEEDS])
         brief_kinds = self._brief_kinds()
         near = [each for each in tested if problem.failure_kinds.get(each) not in brief_kinds]
-        yield _cases_of(near, seeds[:EARLY_SEEDS])
-        yield _cases_of([each for each in near if each in likely], seeds)
-        yield _cases_of(near, seeds)
+        yield from (_cases_of(near, seeds[:count]) for count in (EARLY_SEEDS, None))
 
     def _brief_kinds(self) -> set[str]:
         """Return the kinds of failure that are far from every limit. One that has failed on a later seed is not."""
