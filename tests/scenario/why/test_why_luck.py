@@ -20,7 +20,7 @@ from fencepost.scenario.why.guarantees import weakened
 from fencepost.scenario.why.harm import harm_of
 from fencepost.scenario.why.moments import other_moments
 from fencepost.scenario.why.remedies import REMEDIES, remedies
-from fencepost.scenario.why.roles import Aim, Firing, Holder, Role, missed_aims, retargeting
+from fencepost.scenario.why.roles import Firing, Holder, Role, TargetRole, missed_roles, retargeting
 from fencepost.scenario.why.setting_table import trade_off_of
 from fencepost.scenario.why.suspects import Suspects
 
@@ -109,13 +109,13 @@ LEADER = Role("leader", "orders")
 def test_fault_that_missed_its_role_is_aimed_at_the_new_holder(fault, targets, aimed):
     document = {"steps": [{"id": "crash", **fault}, {"id": "back", "start": "b1"}]}
     firing = Firing("crash", 0, targets, (Holder(LEADER, "orders-0", "b2"),))
-    missed = missed_aims([Aim("crash", LEADER, "b1")], [firing])
+    missed = missed_roles([TargetRole("crash", LEADER, "b1")], [firing])
     assert retargeting(document, missed) == {"steps": {"crash": aimed, "back": {"start": "b2"}}}
 
 
 def test_leader_of_another_partition_has_the_same_role():
     holders = Holder(LEADER, "orders-0", "b2"), Holder(LEADER, "orders-1", "b1")
-    assert not missed_aims([Aim("crash", LEADER, "b1")], [Firing("crash", 0, ("b1",), holders)])
+    assert not missed_roles([TargetRole("crash", LEADER, "b1")], [Firing("crash", 0, ("b1",), holders)])
 
 
 @pytest.mark.thorough

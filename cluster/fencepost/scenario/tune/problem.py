@@ -21,7 +21,7 @@ from fencepost.scenario.tune.probing import Trials
 from fencepost.scenario.tune.search import Step, next_step
 from fencepost.scenario.tune.settings import STRUCTURAL, Assignments, Move, Number, key_of
 from fencepost.scenario.tune.trials import Run, Trial, simulate
-from fencepost.scenario.why.roles import missed_aims
+from fencepost.scenario.why.roles import missed_roles
 from fencepost.scenario.why.screening import lower_load
 
 _VARIED_TIMES = "step-times=varied"
@@ -92,7 +92,7 @@ class Problem:
         setting = move.setting
         suggests_members = isinstance(setting, Number) and setting.key == "instances" and not setting.is_stated
         moves_roles = move.rank == STRUCTURAL or suggests_members
-        return moves_roles and bool(missed_aims(before.aims, after.firings))
+        return moves_roles and bool(missed_roles(before.target_roles, after.firings))
 
     def solve(self, pool: Pool) -> Iterator[tuple[Step, Trials]]:
         """Yield the current step with the trials so far, before and after each run. The last step has no runs."""

@@ -21,7 +21,7 @@ from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.run.backends.trial import Crash, run_trial
 from fencepost.scenario.run.phases import runner
 from fencepost.scenario.tune.settings import Assignments
-from fencepost.scenario.why.roles import Aim, Firing, aims_of, firings_of
+from fencepost.scenario.why.roles import Firing, TargetRole, firings_of, target_roles_of
 from fencepost.scenario.why.screening import lower_load
 from fencepost.scenario.why.setting_table import added_conflicts, conflicts
 from fencepost.scenario.why.suspects import Suspects
@@ -91,7 +91,7 @@ class Trial:
     account: tuple[str, ...] = ()
     """The lines of the account of its worst harm."""
     cause: str = ""
-    aims: tuple[Aim, ...] = ()
+    target_roles: tuple[TargetRole, ...] = ()
     """The roles that its faults hit to do their harm."""
     firings: tuple[Firing, ...] = ()
     needed_shares: tuple[tuple[Config, float], ...] = ()
@@ -156,10 +156,10 @@ def _trial_of(run: Run, plan: Plan, finished: runner.Run) -> Trial:
     suspects, first = Suspects.of(plan, result.accounts), result.accounts[0]
     configs = tuple(dict.fromkeys(config for account in result.accounts for config in account.configs))
     account, cause = tuple(harm_lines(result.accounts)), cause_of(first) if first.harm else ""
-    aims = aims_of(result.accounts, firings)
+    target_roles = target_roles_of(result.accounts, firings)
     exceeded = _wait_margins(check for check in checks if not check.passes)
     shares = tuple(share for each in result.accounts for share in _needed_shares(each, exceeded))
-    return Trial(run, checks, suspects.configs, configs, suspects.links, account, cause, aims, firings, shares)
+    return Trial(run, checks, suspects.configs, configs, suspects.links, account, cause, target_roles, firings, shares)
 
 
 def _wait_margins(checks: Iterable[Checked]) -> list[Margin]:

@@ -126,12 +126,12 @@ class Tested:
         return [run.harm for run in self.runs]
 
 
-class _Trial(NamedTuple):
-    """A run to make. An omitted step or client has no `aims`."""
+class _PlannedRun(NamedTuple):
+    """A run to make. An omitted step or client has no `target_roles`."""
 
     document: Document
     seed: int
-    aims: tuple[roles.Aim, ...]
+    target_roles: tuple[roles.TargetRole, ...]
 
 
 class _BudgetSpent(Exception):
@@ -217,7 +217,7 @@ class Experiment:
         self.studied: tuple[Figure, ...] = studied(self._as_written[0], result.failed_checks)
         self._is_exhaustive = is_exhaustive
         self._suspects = Suspects.of(self._plan, result.accounts)
-        self._aims: tuple[roles.Aim, ...] = ()
+        self._target_roles: tuple[roles.TargetRole, ...] = ()
         self.tested: list[Tested] = []
         self.skipped: list[Change] = []
         self.invalid: list[Change] = []
@@ -325,7 +325,7 @@ class Experiment:
         self.is_finished = True
 
     def _run_all(self, pool: Pool) -> None:
-        self._find_aims(pool)
+        self._find_target_roles(pool)
         self._choose_screening(pool)
         self._repeat_as_written(pool, self._as_written, self.baseline.required)
         if not self.repeatable:
@@ -415,11 +415,11 @@ class Experiment:
                 groups.append([tested])
         return [group for group in groups if len(group) > 1]
 
-    def _find_aims(self, pool: Pool) -> None:
+    def _find_target_roles(self, pool: Pool) -> None:
         """Repeat the run to explain if a suspected step can miss its role, because a result does not have the roles."""
         if not self._suspects.steps.isdisjoint(roles.steps_that_can_miss(self._plan)):
             for _, run in self._observe(pool, [self._trial(0, None)]):
-                self._aims = roles.aims_of(self._result.accounts, run.firings)
+                self._target_roles = roles.target_roles_of(self._result.accounts, run.firings)
 
     def _choose_screening(self, pool: Pool) -> None:
         """Use the first cheaper form that has the harms of the run, if they also recur on every seed."""
@@ -487,7 +487,7 @@ class Experiment:
 
     def _trial(
         self, index: int, change: Change | None, screening: Screening | None = None, moment: Document | None = None
-    ) -> _Trial:
+    ) -> _PlannedRun:
         """Return the scenario and the seed of a run. Index 0 has the seed of the run to explain."""
         seed = self.seed + index
         document = patched(self.document, exact_times_patch(self._plan, seed))
@@ -496,8 +496,8 @@ class Experiment:
             document["timer-phases"] = self.stated_phases or "varied"
         if change is not None:
             document = change.applied_to(document)
-        aims = self._aims if change is None or change.is_setting else ()
-        return _Trial(document if screening is None else screening.applied_to(document), seed, aims)
+        target_roles = self._target_roles if change is None or change.is_setting else ()
+        return _PlannedRun(document if screening is None else screening.applied_to(document), seed, target_roles)
 
     def _unchanged_runs(self, pool: Pool, indexes: range, screening: Screening | None = None) -> list[Figures]:
         observed = dict(self._observe(pool, [self._trial(index, None, screening) for index in indexes]))
@@ -612,21 +612,21 @@ class Experiment:
         if len(causes) > 1:
             self._test(pool, self._add([omissions.without_steps(self._plan, causes)]))
 
-    def _observe(self, pool: Pool, calls: Sequence[_Trial]) -> Iterator[tuple[int, Observed]]:
+    def _observe(self, pool: Pool, calls: Sequence[_PlannedRun]) -> Iterator[tuple[int, Observed]]:
         """Yield each run with its index. One whose fault missed its role is replaced by one that aims at it."""
         patches: dict[int, Document] = {}
         for number, run in self._observe_within_budget(pool, dict(enumerate(calls))):
-            missed = roles.missed_aims(calls[number].aims, run.firings)
+            missed = roles.missed_roles(calls[number].target_roles, run.firings)
             if missed and (patch := roles.retargeting(calls[number].document, missed)):
                 patches[number] = patch
             else:
                 yield number, replace(run, has_missed_role=bool(missed))
         aimed = {n: calls[n]._replace(document=patched(calls[n].document, patch)) for n, patch in patches.items()}
         for number, run in self._observe_within_budget(pool, aimed):
-            has_missed_role = bool(roles.missed_aims(calls[number].aims, run.firings))
+            has_missed_role = bool(roles.missed_roles(calls[number].target_roles, run.firings))
             yield number, replace(run, retargeting=patches[number], has_missed_role=has_missed_role)
 
-    def _observe_within_budget(self, pool: Pool, calls: Mapping[int, _Trial]) -> Iterator[tuple[int, Observed]]:
+    def _observe_within_budget(self, pool: Pool, calls: Mapping[int, _PlannedRun]) -> Iterator[tuple[int, Observed]]:
         """Yield each run with its index as it ends. Raises _BudgetSpent after the last one that the budget allows."""
         allowed = self.runs_max - self.run_count
         numbered = ((number, trial.document, trial.seed) for number, trial in calls.items())

@@ -60,7 +60,7 @@ class Firing:
         return [holder.name for holder in self.holders if holder.role == role]
 
 
-class Aim(NamedTuple):
+class TargetRole(NamedTuple):
     """A role that a step hit in the run to explain, and the `victim` that had it."""
 
     step: str
@@ -128,9 +128,9 @@ def _written_partitions(plan: Plan, run: IndexedRun) -> list[TopicPartition]:
     return [key for key in keys if (key.topic, key.partition) in written]
 
 
-def aims_of(accounts: Sequence[Account], firings: Sequence[Firing]) -> tuple[Aim, ...]:
+def target_roles_of(accounts: Sequence[Account], firings: Sequence[Firing]) -> tuple[TargetRole, ...]:
     """Return one role for each victim of the accounts' first faults, if it had one for a partition that they name."""
-    aims: dict[tuple[str, str], Aim] = {}
+    target_roles: dict[tuple[str, str], TargetRole] = {}
     for account in accounts:
         steps = set(map(events.base_step, account.steps))
         own = [firing for firing in firings if firing.step in steps]
@@ -138,8 +138,8 @@ def aims_of(accounts: Sequence[Account], firings: Sequence[Firing]) -> tuple[Aim
         for firing in (firing for firing in own if firing.time_us == own[0].time_us):
             for role, partition, name in firing.holders:
                 if name in firing.targets and partition in partitions:
-                    aims.setdefault((firing.step, name), Aim(firing.step, role, name))
-    return tuple(aims.values())
+                    target_roles.setdefault((firing.step, name), TargetRole(firing.step, role, name))
+    return tuple(target_roles.values())
 
 
 def _partitions_of(account: Account) -> set[str]:
@@ -151,18 +151,24 @@ def _partitions_of(account: Account) -> set[str]:
     return partitions
 
 
-def missed_aims(aims: Sequence[Aim], firings: Sequence[Firing]) -> list[tuple[Aim, Firing]]:
-    """Return the aims whose step fired, and hit no holder of the role."""
-    pairs = ((aim, firing) for aim in aims for firing in firings if firing.step == aim.step)
-    return [(aim, firing) for aim, firing in pairs if set(firing.targets).isdisjoint(firing.holders_of(aim.role))]
+def missed_roles(target_roles: Sequence[TargetRole], firings: Sequence[Firing]) -> list[tuple[TargetRole, Firing]]:
+    """Return the target roles whose step fired, and hit no holder of the role."""
+    pairs = (
+        (target_role, firing) for target_role in target_roles for firing in firings if firing.step == target_role.step
+    )
+    return [
+        (target_role, firing)
+        for target_role, firing in pairs
+        if set(firing.targets).isdisjoint(firing.holders_of(target_role.role))
+    ]
 
 
-def retargeting(document: Document, missed: Sequence[tuple[Aim, Firing]]) -> Document:
+def retargeting(document: Document, missed: Sequence[tuple[TargetRole, Firing]]) -> Document:
     """Return the patch with which the steps hit the roles that they missed. It is empty if there is no such patch."""
     exchanged: dict[str, str] = {}
-    for aim, firing in missed:
-        holder = next(iter(firing.holders_of(aim.role)), None)
-        spared = firing.targets[0] if len(firing.targets) == 1 else aim.victim
+    for target_role, firing in missed:
+        holder = next(iter(firing.holders_of(target_role.role)), None)
+        spared = firing.targets[0] if len(firing.targets) == 1 else target_role.victim
         if holder is not None and spared in firing.targets and exchanged.keys().isdisjoint((holder, spared)):
             exchanged |= {spared: holder, holder: spared}
     targets = {firing.step: list(firing.targets) for _, firing in missed}
