@@ -105,7 +105,8 @@ class Windows:
         settings at their far ends.
         """
         axes = [Axis(self._probe, configuration, setting) for setting in configuration if isinstance(setting, Number)]
-        extreme = {**configuration, **{axis.setting: _far_end(axis) for axis in axes}}
+        extreme = dict(configuration)
+        extreme.update((axis.setting, _far_end(axis)) for axis in axes)
         sensitive = [trial.run.case for trial in self._probe.failed(extreme, distant)]
 
         def window(axis: Axis) -> Window:
