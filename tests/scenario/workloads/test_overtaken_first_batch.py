@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from fencepost.scenario import read_document, try_document, with_override
+from fencepost.scenario import make_plan, read_document, run_in_simulation, try_document, with_override
 
 SCENARIO = """
 lab: v2
@@ -29,3 +29,13 @@ def test_producer_is_stuck_only_with_several_batches_in_flight(in_flight: int, i
     setting = f"clients/p1/config={{max.in.flight.requests.per.connection: {in_flight}}}"
     stalls = try_document(with_override(read_document(SCENARIO), setting), 1, "").stalled
     assert ["OUT_OF_ORDER_SEQUENCE_NUMBER" in stall for stall in stalls] == ([True] if is_stuck else [])
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("is_overtaken", [True, False])
+def test_account_names_the_requests_in_flight_only_if_a_later_batch_was_appended(is_overtaken: bool) -> None:
+    injected = SCENARIO.replace("NOT_LEADER_OR_FOLLOWER, count: 1", "OUT_OF_ORDER_SEQUENCE_NUMBER, for: 3s")
+    plan = make_plan(read_document(SCENARIO if is_overtaken else injected), None, ())
+    account = run_in_simulation(plan, 1, "", is_hashing=False).result.accounts[0]
+    configs = [str(config) for part in account.parts if part.kind == "overtaken-batch" for config in part.configs]
+    assert configs == (["max.in.flight.requests.per.connection=5"] if is_overtaken else [])

@@ -6,7 +6,8 @@ a fetch session, ends with the client's next request. If it recurs all the same,
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from typing import Any
 
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.link import Config
@@ -16,8 +17,8 @@ from fencepost.analysis.account.reason import Now, Reason, between
 from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
-from fencepost.base.trace.clients import ProduceAppended, RequestFailed
-from fencepost.base.trace.events import PartitionMetadataApplied, Traced
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RequestFailed
+from fencepost.base.trace.events import PartitionMetadataApplied, Traced, TraceEvent
 from fencepost.base.trace.groups import TxnOffsetCommitted, TxnOffsetResolved
 from fencepost.base.trace.transactions import TransactionStateChanged, TransactionTimedOut
 
@@ -133,6 +134,24 @@ def _of_pending_offsets(partition: Partition, now: Now, error: _Error) -> Reason
     return reason.because(faults.last_absence(run, now, producer, first.time_us))
 
 
+def _of_sequence(partition: Partition, now: Now, error: _Error) -> Reason | None:
+    """A leader that has no batch of a producer accepts any sequence number, and then never a lower one."""
+    run, client = partition.run, error.event.client
+
+    def own_batches(kind: type[TraceEvent]) -> Iterator[Traced[Any]]:
+        return (one for one in reversed(now.past(run.of(kind, partition=partition.key))) if one.event.client == client)
+
+    rejected = next((one for one in own_batches(ProduceCompleted) if one.event.error == error.event.error), None)
+    appended = next(own_batches(ProduceAppended), None)
+    if rejected is None or appended is None or appended.node != error.node:  # a former leader's batch may be lost
+        return None
+    is_same_epoch = appended.event.producer_epoch == rejected.event.producer_epoch
+    if not is_same_epoch or appended.event.base_sequence <= rejected.event.base_sequence:
+        return None
+    configs = run.client_configs(client, "max.in.flight.requests.per.connection")
+    return Reason("overtaken-batch", client, (error.node,), partition.names, configs, evidence=(appended, error))
+
+
 _OBSTACLES: dict[str, Callable[[Partition, Now, _Error], Reason | None]] = {
     "COORDINATOR_NOT_AVAILABLE": _of_coordinator,
     "NOT_COORDINATOR": _of_coordinator,
@@ -142,6 +161,7 @@ _OBSTACLES: dict[str, Callable[[Partition, Now, _Error], Reason | None]] = {
     "NOT_ENOUGH_REPLICAS": _of_replicas,
     "NOT_ENOUGH_REPLICAS_AFTER_APPEND": _of_replicas,
     "OFFSET_NOT_AVAILABLE": _of_partition,
+    "OUT_OF_ORDER_SEQUENCE_NUMBER": _of_sequence,
     "REQUEST_TIMED_OUT": _of_partition,
     "KAFKA_STORAGE_ERROR": _of_disk,
     "UNKNOWN_TOPIC_OR_PARTITION": _of_unknown_topic,

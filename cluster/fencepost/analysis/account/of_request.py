@@ -27,6 +27,8 @@ _SLACK_US = 250_000
 _OF_TRANSACTIONS = ("InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
 _TIMEOUT_KINDS = {CONNECT: "connect-timeout", HANDSHAKE: "handshake-timeout", REQUEST: "request-timeout"}
 _RETRIABLE = frozenset(code.name for code in RETRIABLE)
+_RETRIED = _RETRIABLE | {"OUT_OF_ORDER_SEQUENCE_NUMBER"}
+"""Whether a producer retries a batch with the wrong sequence number depends on its library and its other batches."""
 _LEADER_MOVED = ("NOT_LEADER_OR_FOLLOWER", "FENCED_LEADER_EPOCH")
 _BARE_ERRORS = ("retry", "rejected", "rejected-again")
 """These parts name only an error, so any other explanation comes first."""
@@ -283,8 +285,8 @@ class Requests:
         error = now.last(self._errors)
         if error is None or self.is_served_since(now, error.time_us):
             return None
-        is_retriable = error.event.error in _RETRIABLE
-        will_recur = is_retriable and self._recurs(error)
+        will_recur = error.event.error in _RETRIED and self._recurs(error)
+        is_retriable = will_recur or error.event.error in _RETRIABLE
         if not (will_recur or now.is_before(self._retry_us(now, error))):
             return None
         causes, detail = error_causes(self._run, error), f"{error.event.api} with {error.event.error}"

@@ -119,6 +119,7 @@ _PARTS = {
     "retry": "{subject} backs off after a broker has rejected {detail}",
     "rejected-again": "Each retry of {subject} fails too: a broker rejects {detail}",
     "pending-offsets": "{subject} gets no position while an open transaction of {parties} has offsets of its group",
+    "overtaken-batch": "{parties} rejects each retry of {subject}, because it has appended a later batch",
     "rejected": "{parties} has rejected {detail}",
     "no-connection": "The attempts of {subject} to connect keep failing",
     "reconnect": "{subject} backs off before it connects again",
