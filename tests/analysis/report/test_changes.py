@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outcomes.counts import GroupRecords
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.changes import changed_figures
@@ -20,3 +21,11 @@ def test_one_lost_record_ranks_above_larger_differences():
         "Records processed twice: 0 → 30",
         "Records acknowledged: 500 → 100",
     ]
+
+
+def test_longest_wait_is_that_of_the_slowest_producer():
+    def with_wait(seconds):
+        return replace(RUN, delays=(Delay("p1", "producer", seconds), Delay("g", "group", 60)))
+
+    assert changed_figures(with_wait(30.01), with_wait(12.01)) == ["Longest wait for a write: 30 s → 12 s"]
+    assert changed_figures(with_wait(9.5), with_wait(8.1)) == []

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from fencepost.analysis.outages.amount import Amount
+from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.result import RunResult
 
 
@@ -19,6 +20,7 @@ class _Figure(NamedTuple):
     value: Callable[[RunResult], Amount | int | None]
     least: float = 1
     share: float = 0.2
+    format_value: Callable[[float], str] = "{:,.0f}".format
 
     def amount(self, run: RunResult) -> Amount | None:
         value = self.value(run)
@@ -26,7 +28,15 @@ class _Figure(NamedTuple):
 
     def text(self, run: RunResult) -> str:
         amount = self.amount(run)
-        return "unknown" if amount is None else amount.phrase("{:,.0f}".format)
+        return "unknown" if amount is None else amount.phrase(self.format_value)
+
+
+def _longest_write_wait(run: RunResult) -> Amount:
+    return Amount.greatest([delay.longest for delay in run.delays if delay.kind == "producer"])
+
+
+def _time_without_writes(run: RunResult) -> Amount:
+    return Amount.greatest([topic.unwritable for topic in run.topics])
 
 
 _FIGURES = (
@@ -36,7 +46,8 @@ _FIGURES = (
     _Figure("Records processed twice", lambda run: sum(group.repeated for group in run.groups)),
     _Figure("Records behind an open transaction", lambda run: sum(topic.blocked for topic in run.records)),
     _Figure("Sends that were not acknowledged", lambda run: run.failed + run.unknown),
-    _Figure("Seconds without writes", lambda run: Amount.greatest([topic.unwritable for topic in run.topics])),
+    _Figure("Longest wait for a write", _longest_write_wait, share=0.25, format_value=wait_text),
+    _Figure("Total time without writes", _time_without_writes, format_value=wait_text),
     _Figure("Records acknowledged", lambda run: run.acked, 3, 0.05),
     _Figure("Records consumed", lambda run: run.consumed, 3, 0.05),
 )
