@@ -98,6 +98,36 @@ def test_config_change_is_a_step_only_if_the_first_layout_lacks_it(last_change_s
     assert [step.verb for step in make_plan(saved.document).steps] == verbs
 
 
+def replicas_of(*brokers):
+    return {"topics": {"orders": TopicLayout({}, [[broker] for broker in brokers], list(brokers), 0)}}
+
+
+MOVE = ("reassign", {"partition": "orders-0", "to": ["b2"]})
+KILL = ("kill", "b1")
+DOWNGRADE = ("feature", {"downgrade": "transaction.version", "to": 1})
+
+
+@pytest.mark.parametrize("is_undone", [False, True])
+@pytest.mark.parametrize(
+    ("step", "change", "omitted"),
+    [
+        (MOVE, replicas_of("b2", "b1"), []),
+        (MOVE, replicas_of("b2", "b2"), ["orders."]),
+        (KILL, {"configs": {"min.insync.replicas": "3"}}, ["min.insync.replicas."]),
+        (DOWNGRADE, {"features": {"transaction.version": 1}}, []),
+        (KILL, {"features": {"transaction.version": 1}}, ["transaction.version."]),
+    ],
+)
+def test_change_between_layouts_is_left_out_unless_a_step_repeats_it(step, change, omitted, is_undone):
+    status = {**STATUS, "nodes": [*STATUS["nodes"], {"name": "b2", "roles": ["broker"]}]}
+    first = replace(LAYOUT, features={"transaction.version": 2}, **replicas_of("b1", "b1"))
+    changed = replace(first, at_s=110, **change)
+    layouts = [first, changed, replace(first if is_undone else changed, at_s=120)]
+    saved = saved_experiment("saved", status, history(100, *step), ExperimentRecording(120, layouts))
+    assert [planned.verb for planned in make_plan(saved.document).steps] == [step[0]]
+    assert [line.split()[-1] for line in saved.omissions if "other tools" in line] == omitted
+
+
 def test_new_topic_starts_as_it_was_created():
     grown = TopicLayout({"retention.ms": "5"}, [["b1"]] * 2, ["b1"] * 2, 0)
     operations = [

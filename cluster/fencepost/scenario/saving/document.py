@@ -25,6 +25,7 @@ from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.saving.cluster import cluster_section, first_layout, is_saved_config, users_topics
 from fencepost.scenario.saving.consumers import add_consumers
 from fencepost.scenario.saving.draft import ScenarioDraft, seconds_text
+from fencepost.scenario.saving.layout_changes import note_layout_changes
 from fencepost.scenario.saving.operations import OBSERVED_VERBS, add_operations
 from fencepost.scenario.saving.outcome import SavedExperiment
 from fencepost.scenario.saving.period import FaultRow, SavedPeriod, began_s, ended_s, is_active, saved_period
@@ -76,7 +77,7 @@ def saved_experiment(
     }
     document["steps"] = _valid_steps(draft, document)
     document["expect"] = [{"id": "durable", "finally": "no-lost-acks"}]
-    _note_differences(draft, layout, recording.layouts[-1], len(history))
+    _note_differences(draft, layout, recording.layouts, len(history))
     lost = sum(records for at_s, records in recording.losses if period.measured_from_s <= at_s <= period.end_s)
     is_loss_complete = _is_loss_complete(recording, period, lost)
     wait = longest_wait(recording, period, _late_groups(draft))
@@ -180,7 +181,9 @@ def _problems(document: Document) -> str:
     return ""
 
 
-def _note_differences(draft: ScenarioDraft, first: ClusterLayout, last: ClusterLayout, all_steps: int) -> None:
+def _note_differences(
+    draft: ScenarioDraft, first: ClusterLayout, layouts: Sequence[ClusterLayout], all_steps: int
+) -> None:
     period = draft.period
     draft.assumptions.append(_CLIENT_DEFAULTS)
     if active := [fault["id"] for fault in period.faults if is_active(fault)]:
@@ -191,21 +194,13 @@ def _note_differences(draft: ScenarioDraft, first: ClusterLayout, last: ClusterL
         draft.omissions.append(f"{count(earlier, 'earlier step')}. `fencepost new --last` chooses the period.")
     if period.is_shortened:
         draft.omissions.append(f"The part of each pause beyond {PAUSE_MAX_S / 60:g} minutes.")
-    verbs = {fault["verb"] for fault in period.faults}
-    if "power-off" in verbs:
+    if any(fault["verb"] == "power-off" for fault in period.faults):
         draft.assumptions.append("The seed decides how much unsynced data survives a power loss.")
-    topics = users_topics(first)
-    deleted = [step["delete-topic"]["topic"] for step in draft.steps if "delete-topic" in step]
-    moved = [
-        name
-        for name, topic in topics.items()
-        if name not in deleted and last.topics.get(name, topic).replicas[: len(topic.replicas)] != topic.replicas
-    ]
-    if moved and "reassign" not in verbs:
-        draft.omissions.append(f"The reassignments that other tools made in {listed(moved)}.")
-    if first.configs != last.configs:
-        draft.omissions.append("Changes that other tools made to broker configs.")
-    draft.omissions.append("Record contents, security, and earlier committed offsets, quotas and per-broker configs.")
+    note_layout_changes(draft, first, layouts)
+    draft.omissions.append(
+        "Record contents, security, earlier committed offsets, and any quota, per-broker config or group config that "
+        "no step sets."
+    )
 
 
 def _is_loss_complete(recording: ExperimentRecording, period: SavedPeriod, lost: int) -> bool:
