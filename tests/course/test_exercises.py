@@ -14,6 +14,7 @@ import pytest
 from fencepost.course.answers import editable_parts, handed_in, with_parts
 from fencepost.course.chapters import chapters
 from fencepost.course.exercises import solved, step_syntax, task_text
+from fencepost.course.feedback import unmet_condition
 from fencepost.course.grading import grade
 from fencepost.course.reasons import reason
 from fencepost.course.review import review
@@ -88,10 +89,13 @@ def test_grading_stops_at_the_first_counterexample():
 @pytest.mark.parametrize(
     ("number", "wrong", "text"),
     [
-        (2, "kill-everything", r"is lost\. The goal needs lost > 0, but lost was 0\."),
+        (1, "reject-all-records", r"^the cluster recovers .* can be read\. orders-0 rejects writes: \w+\.$"),
+        (2, "kill-everything", r"is lost\. The goal needs the number of lost records to be above 0, but it was 0\."),
         (3, "never-retry", r"is acknowledged\. \d+ of 20 sends of p1 had an unknown outcome\.$"),
-        (6, "unclean-election", r"The goal rules out \S+ > 0, but at [\d.]+ s \S+ was 1\."),
-        (8, "only-keys", r"The goal needs \S+ < 30, but at [\d.]+ s lag\(group:shop\) was \d+\."),
+        (4, "smaller-batches", r"records that worker read to be at least 60, but it was 57\.$"),
+        (4, "only-commit-after", r"the committed offset of g1 to be 60, but it was 0\.$"),
+        (6, "unclean-election", r"the metric Unclean\w+ never to be above 0, but at [\d.]+ s it was 1\."),
+        (8, "only-keys", r"The goal needs the lag of shop to be below 30, but at [\d.]+ s it was \d+\."),
         (8, "no-keys", r"The run cannot show it: 0 keyed records checked\.$"),
         (9, "both-policies", r"The run has \d+ violations\. The first: salt-000000"),
     ],
@@ -99,7 +103,19 @@ def test_grading_stops_at_the_first_counterexample():
 def test_feedback_says_what_happened_for_each_kind_of_goal(number, wrong, text):
     document, exercise = exercise_of(number)
     graded = grade(patched(document, exercise.wrong[wrong]), exercise.model_copy(update={"runs": 1}))
-    assert re.search(text, graded.unmet[0]), graded.unmet
+    assert any(re.search(text, line) for line in graded.unmet), graded.unmet
+
+
+@pytest.mark.parametrize(
+    ("condition", "observed", "text"),
+    [
+        ("rate(acked(p1)) == 0", "rate(acked(p1)) was 5", "the records per second acknowledged to p1 to be 0, but it"),
+        ("hw(orders-0) >= 8", "hw(orders-0) was 5", "hw(orders-0) to be at least 8, but it"),
+        ("acked(p1) == sent(p1)", "acked(p1) was 5", "acked(p1) == sent(p1), but acked(p1)"),
+    ],
+)
+def test_condition_is_quoted_only_where_it_has_no_words(condition, observed, text):
+    assert unmet_condition(condition, observed) == f"The goal needs {text} was 5."
 
 
 @pytest.mark.thorough

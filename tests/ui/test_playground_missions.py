@@ -133,7 +133,7 @@ def test_hints_lead_out_of_a_setting_that_the_mission_does_not_show():
 def test_grade_says_what_the_open_goal_lacked():
     document, exercise = exercise_of("fall-behind")
     [unmet] = grade(patched(document, exercise.wrong["never-catches-up"]), exercise).unmet
-    assert re.match(r"w1 has caught up again\. The goal needs lag\(w1\) == 0, but lag\(w1\) was \d\d+\.", unmet), unmet
+    assert re.match(r"w1 has caught up again\. The goal needs the lag of w1 to be 0, but it was \d\d+\.", unmet), unmet
 
 
 @pytest.mark.thorough

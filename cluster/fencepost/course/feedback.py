@@ -2,13 +2,39 @@
 
 from __future__ import annotations
 
+import re
+
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.harm import harms_found_by
 from fencepost.analysis.report.result import CheckResult, RunResult
 
+_LIMIT = re.compile(r"(?P<term>\S+) (?P<operator>[=<>]=|[<>]) (?P<number>[\d.]+)")
+_OPERATORS = {"==": "", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
+_TERM = re.compile(r"(?P<function>[a-z(-]+?)(?:\((?:group:)?(?P<subject>[^()]+)\)+)?")
+_TERMS = {
+    "lost": "the number of lost records",
+    "sent": "the number of records that {} sent",
+    "acked": "the number of records acknowledged to {}",
+    "rate(acked": "the records per second acknowledged to {}",
+    "waiting": "the number of waiting records of {}",
+    "consumed": "the number of records that {} read",
+    "repeated": "the number of records that {} processed again",
+    "committed": "the committed offset of {}",
+    "uncommitted": "the number of uncommitted records of {}",
+    "unreplicated": "the number of unreplicated records in {}",
+    "keys": "the number of keys that {} uses",
+    "stored-keys": "the number of keys in {}",
+    "lag": "the lag of {}",
+    "compactions": "the number of compactions of {}",
+    "metric": "the metric {}",
+}
+"""The values that exercises and missions limit, in words. Any other is quoted as it is written."""
+
 
 def feedback(check: CheckResult, result: RunResult) -> str:
     """Return the goal that a check stands for, followed by what the run did instead."""
+    if check.id == "recovered":  # every run has this check, and its statement is already in words
+        return f"{check.statement}. {check.detail}."
     return f"{check.id.replace('-', ' ')}. {_finding(check, result)}"
 
 
@@ -25,6 +51,24 @@ def _finding(check: CheckResult, result: RunResult) -> str:
     if check.violations:
         count = check.violation_count
         return f"The run has {count:,} {noun_for(count, 'violation')}. The first: {check.violations[0]}."
-    demand = "rules out" if check.kind == "never" else "needs"
     when = f" at {check.sightings[0].at_s:.1f} s" if check.sightings else ""
-    return f"The goal {demand} {check.statement}, but{when} {check.observed or check.detail}."
+    return unmet_condition(check.statement, check.observed or check.detail, when, is_forbidden=check.kind == "never")
+
+
+def unmet_condition(condition: str, observed: str, when: str = "", *, is_forbidden: bool = False) -> str:
+    """Return a sentence that contrasts a goal's condition with the observed values, such as `lag(r1) was 71`."""
+    limit = _LIMIT.fullmatch(condition)
+    if limit is None:
+        return f"The goal {'rules out' if is_forbidden else 'needs'} {condition}, but{when} {observed}."
+    demand = f"{'never ' if is_forbidden else ''}to be {_OPERATORS[limit['operator']]}{limit['number']}"
+    # A value such as a lag does not exist until its client has started.
+    observed = observed.replace(limit["term"], "it", 1).replace("it was none, ", "it was ")
+    return f"The goal needs {term_in_words(limit['term'])} {demand}, but{when} {observed}."
+
+
+def term_in_words(text: str) -> str:
+    """Return a phrase such as `the lag of r1` for `lag(r1)`."""
+    term = _TERM.fullmatch(text)
+    if term is None or term["function"] not in _TERMS:
+        return text
+    return _TERMS[term["function"]].format(term["subject"] or "all clients")

@@ -17,6 +17,7 @@ from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report.player import workloads_of
 from fencepost.analysis.views.frames import Frame, Frames, model_for_frames
 from fencepost.base.trace.events import StepFired, Traced
+from fencepost.course.feedback import term_in_words, unmet_condition
 from fencepost.course.mission_values import MissionValues
 from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.errors import ScenarioError
@@ -72,10 +73,10 @@ class MissionProgress:
         grown = {text: value for text, value in self._kept.items() if value}
         sentences = [f"{_growth_text(grown)}."] if grown else []
         false = {text: self._expressions[text] for text in goal.when if not self._holds([text])}
-        sentences += (f"The goal needs {text}, but {current_values(one, self._scope)}." for text, one in false.items())
+        sentences += (unmet_condition(text, current_values(one, self._scope)) for text, one in false.items())
         for text, needed in goal.grows.items():
             if (growth := self._growth(text)) < needed:
-                sentences.append(f"The goal needs {text} to grow by {needed:g}, but it grew by {growth:g}.")
+                sentences.append(f"The goal needs {term_in_words(text)} to grow by {needed:g}, not by {growth:g}.")
         if self._true_since_us is not None and (lasted_us := self._scope.now_us - self._true_since_us) < goal.lasts:
             sentences.append(f"That must last for {seconds_text(goal.lasts)}, but lasted {seconds_text(lasted_us)}.")
         return " ".join(sentences)

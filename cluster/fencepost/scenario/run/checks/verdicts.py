@@ -127,6 +127,8 @@ class CheckEvaluator:
         if holds:
             return _result(check, "holds")
         seen = "; ".join(f"{text} was {value}" for text, value in values.items())
+        if all(side.read(scope) == values[side.text] for side in sides):
+            return _result(check, "violated", seen)  # more time changed nothing, so its pace is not the known cause
         return _result(check, "violated", f"{seen} when the load stopped, and {reader} could not keep up with it")
 
     def _of_unmet(self, check: PlannedCheck, watch: Watch, finding: str) -> CheckResult:
