@@ -276,3 +276,13 @@ def test_fast_link_of_a_comparison_is_not_called_slow(open_lesson):
 @pytest.mark.extended
 def test_isr_lane_counts_the_replicas_that_a_reassignment_adds(open_lesson):
     expect(open_lesson("replication-factor", 2).locator("body")).to_contain_text("1 of 3 (minimum 1)")
+
+
+@pytest.mark.extended
+def test_silent_broker_lesson_shows_the_reset_and_the_whole_time_without_a_leader(open_lesson):
+    page = open_lesson("silent-broker", 1)
+    page.set_viewport_size(LAPTOP)
+    expect(page.locator(".sequence-picture text", has_text="reset").first).to_be_in_viewport()
+    run_change(page)
+    advance(page)
+    expect(page.locator("footer text.loss")).to_have_text([re.compile(r"^(no leader|none), [\d.]+ s$")] * 2)

@@ -184,7 +184,8 @@ type Library = {
 type Shows = (detail: string) => boolean;
 type Headline = { text: string; detail: string; tone?: string; earlier?: string };
 type Label = { text: string; tone?: string };
-type Segment = Label & { from: number; to: number };
+/** `short` replaces a text that does not fit. */
+type Segment = Label & { from: number; to: number; short?: string };
 type Lane = { name: string; segments: Segment[] };
 type Series = { name: string; style?: string; points: { t: number; value: number | null }[] };
 

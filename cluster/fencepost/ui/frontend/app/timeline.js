@@ -159,13 +159,14 @@ function drawTracks(scenes, width, x, range, marksName) {
     const isNumbered = /\d$/.test(name);
     d.text(0, y + 11, (isNumbered ? shortenStart : shorten)(name, x(-Infinity) / 6.7), "small soft");
     let drawn = 0;
-    for (const { from, to, text, tone = "" } of segments) {
+    for (const { from, to, text, short = text, tone = "" } of segments) {
       const size = x(to) - x(from);
       const least = tone === "tick" || tone === "hatched" ? 0 : 0.5;
       if (to < Math.max(player.start, range.start) || from > range.end || size < least || x(to) < drawn + 2) continue;
       drawn = x(to);
       d.rect(x(from), y, Math.max(1.5, size - 1), LANE - 3, `band ${tone}`);
-      if (size > 24) d.text(x(from) + 4, y + 11, shorten(text, (size - 6) / 6.5), `small ${tone}`);
+      const room = (size - 6) / 6.5;
+      if (size > 24) d.text(x(from) + 4, y + 11, shorten(text.length > room ? short : text, room), `small ${tone}`);
     }
     y += LANE;
   }

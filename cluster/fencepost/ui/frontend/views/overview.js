@@ -437,7 +437,7 @@ function partitionLane({ player }, name) {
     name,
     segments: segments.map((segment) =>
       segment.text === "no leader"
-        ? { ...segment, text: `no leader for ${duration(segment.to - segment.from)}` }
+        ? { ...segment, text: `no leader for ${duration(segment.to - segment.from)}`, short: segment.text }
         : segment,
     ),
   };

@@ -203,9 +203,10 @@ export const partitionView = {
     return [
       {
         name: "Leader",
-        segments: leaders.map((one) =>
-          one.tone ? { ...one, text: `no leader, ${duration(one.to - one.from)}` } : one,
-        ),
+        segments: leaders.map((one) => {
+          const length = duration(one.to - one.from);
+          return one.tone ? { ...one, text: `no leader, ${length}`, short: `none, ${length}` } : one;
+        }),
       },
       {
         name: shows("isr") ? "ISR" : "In sync",
