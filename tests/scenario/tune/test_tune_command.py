@@ -315,3 +315,32 @@ def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():
     moves = sorted(Problem(read_document(LINGER), overrides=(idle,)).moves(trial), key=lambda move: move.rank)
     first = [next(move.setting.assignments(move.value)) for move in moves[:2]]
     assert first == ["shop/connections.max.idle.ms=10000", "shop/request.timeout.ms=15000"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("vary", "settings"),
+    [
+        (["replication-factor=1,3"], None),
+        (["replication-factor=1,3", "acks=1,all"], ["acks=all", "replication-factor=3"]),
+    ],
+)
+def test_confirmation_includes_the_standard_failures_that_only_its_settings_have(command, monkeypatch, vary, settings):
+    """Only a topic with followers has the cases in which they lag, and in those acks=1 loses records."""
+
+    def simulate(document, overrides, run):
+        variant = run.case.variant or ""
+        is_offline = bool(variant) and "replication-factor=3" not in run.assignments
+        return Trial(run, (Checked("kept", "lagging" not in variant), Checked("quick", not is_offline)))
+
+    monkeypatch.setattr(problem_module, "simulate", simulate)
+    text = """
+    lab: v2
+    name: single
+    cluster: {topics: {orders: {replication-factor: 1}}}
+    clients: {shop: {produce: orders, rate: 2/s, acks: 1}}
+    failures: [broker-crash]
+    expect: [{id: quick, finally: delay(shop) < 30s}, {id: kept, finally: no-lost-acks}]
+    """
+    answer = json.loads(command(text, "--json", *(f"--vary={each}" for each in vary)).stdout)
+    assert (answer["settings"] if answer["answer"] == "confirmed" else None) == settings

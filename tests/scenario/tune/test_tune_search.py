@@ -50,6 +50,9 @@ class Model:
     def dodges_fault(self, move, before, after):
         return False
 
+    def added_failures(self, assignments):
+        return {}
+
     def checks(self, assignments, case):
         values = {"idempotence": 0} | {each.key: int(each.own) for each in (SESSION, BROKER, DECOY)}
         values |= {name: int(value) for name, value in (text.split("=") for text in assignments)}

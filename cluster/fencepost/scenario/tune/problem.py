@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from itertools import combinations
 
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.pools import Pool
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.planning.planner import make_all_plans, make_plan
+from fencepost.scenario.language.planning.planner import make_all_plans, make_plan, standard_failures
 from fencepost.scenario.language.planning.what_if import WHAT_IF, describes_failure
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.run.backends.launch import require_backend
@@ -64,6 +65,7 @@ class Problem:
         self.redundant_variants: Collection[str | None] = [None] if is_base_quiet and adds_no_check else []
         loaded = self.plans[1:] if is_base_quiet else self.plans
         self.screenable_variants: Collection[str | None] = [plan.variant for plan in loaded if lower_load(plan)]
+        self._failures_with = cache(self._generated_failures)
         self._candidates = Candidates(self.plans_with)
         self._check_variations()
         keys = {key_of(variation.name) for variation in variations}
@@ -78,12 +80,31 @@ class Problem:
         own = (variant for variant in self.variants if variant not in self.failure_kinds)
         return [make_plan(self.document, variant, (*self.overrides, *assignments)) for variant in own]
 
+    def added_failures(self, assignments: Assignments) -> Mapping[str | None, str]:
+        """Return the kind of each standard failure that only some settings have, as when a topic gains followers."""
+        return {name: kind for name, kind in self._failures_with(assignments).items() if name not in self.variants}
+
+    def _generated_failures(self, assignments: Assignments) -> Mapping[str, str]:
+        """Raises ScenarioError."""
+        return {
+            case.name: case.kind for case in standard_failures(self.document, (*self.overrides, *assignments)).cases
+        }
+
+    def _lacks_case(self, run: Run) -> bool:
+        """Whether a run is of a standard failure that only other settings have."""
+        try:
+            return run.case.variant not in self.variants and run.case.variant not in self._failures_with(
+                run.assignments
+            )
+        except ScenarioError:  # its trial reports the rejection
+            return False
+
     def moves(self, trial: Trial) -> list[Move]:
         """Return the moves that may help a run that failed."""
         if self.variations:
             return self._stated_moves
         if trial.run not in self._suggested_moves:
-            plan = self.plans[self.variants.index(trial.run.case.variant)]
+            plan = next((plan for plan in self.plans if plan.variant == trial.run.case.variant), self.plans[0])
             self._suggested_moves[trial.run] = list(self._candidates.suggested(plan, trial))
         return self._suggested_moves[trial.run]
 
@@ -102,7 +123,9 @@ class Problem:
             yield step, trials
             if not step.runs:
                 return
-            for trial in pool.map_unordered(simulate, ((self.document, self.overrides, run) for run in step.runs)):
+            trials |= {run: Trial(run, ()) for run in step.runs if self._lacks_case(run)}
+            calls = [(self.document, self.overrides, run) for run in step.runs if run not in trials]
+            for trial in pool.map_unordered(simulate, calls):
                 trials[trial.run] = trial
                 yield step, trials
 

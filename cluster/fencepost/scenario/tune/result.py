@@ -165,13 +165,15 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
     """Return the answer so far."""
     configuration, settings = finding.configuration, assignments_of(finding.configuration)
     before, after = _trials_with({}, trials), _trials_with(configuration, trials)
+    stated = [check.id for check in problem.plans[0].checks]
     names = [CheckName(plan.variant, check.id) for plan in problem.plans for check in plan.checks]
+    ran = [CheckName(trial.run.case.variant, check.id) for trial in after for check in trial.checks]
+    of_added_failures = [name for name in ran if name.variant not in problem.variants and name.id in stated]
     checks = {
         name: TunedCheck(*name, _measured(name, before), _measured(name, after))
-        for name in (*names, *penalties_of([*before, *after]))
+        for name in dict.fromkeys((*names, *of_added_failures, *penalties_of([*before, *after])))
     }
     failed = [trial for trial in after for name in finding.unmoved[:1] if name in penalties_of([trial])]
-    stated = [check.id for check in problem.plans[0].checks]
     dropped = (
         DroppedChecks(plan.variant, tuple(name for name in stated if CheckName(plan.variant, name) not in names))
         for plan in problem.plans

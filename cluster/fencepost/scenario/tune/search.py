@@ -20,7 +20,7 @@ from typing import Literal, NamedTuple, Protocol
 from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
 from fencepost.scenario.tune.probing import EARLY_SEEDS, CheckName, MissingTrialsError, Probe, Trials, in_parallel
 from fencepost.scenario.tune.repair import Advisor, Repair, Repaired, Trade
-from fencepost.scenario.tune.settings import Configuration, Number, changed
+from fencepost.scenario.tune.settings import Assignments, Configuration, Number, assignments_of, changed
 from fencepost.scenario.tune.trials import Case, Run, Trial
 from fencepost.scenario.tune.windows import Conflict, Side, Windows, conflict_of
 
@@ -41,6 +41,9 @@ class Problem(Advisor, Protocol):
     redundant_variants: Collection[str | None]
     """Those without faults, and with no check that the standard failures lack. They are confirmed on `BRIEF_SEEDS`."""
     screenable_variants: Collection[str | None]
+
+    def added_failures(self, assignments: Assignments) -> Mapping[str | None, str]:
+        """Return the kind of each standard failure that is a variant only with some settings."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +84,7 @@ class _Search:
         self._problem, self._probe = problem, probe
         self._cases: list[Case] = []
         self._candidate: Configuration = {}
+        self._added_failures: Mapping[str | None, str] = {}
         self._is_screened: dict[str | None, bool] = {}
         self.stage, self.finding = "running the scenario as it is", Finding()
 
@@ -96,6 +100,7 @@ class _Search:
                 return
             self._report("choosing values", repaired.configuration)
             self._candidate = windows.mildest(repaired.configuration, self._cases)
+            self._added_failures = problem.added_failures(assignments_of(self._candidate))
             self._report("confirming", self._candidate)
             if not any(map(self._add_failing, self._confirmation_batches())):
                 self.stage = "measuring the windows"
@@ -104,6 +109,15 @@ class _Search:
                     measured = windows.measured(self._candidate, *self._window_cases())
                     self.finding = replace(self.finding, windows=measured)
                 return
+
+    @property
+    def _variants(self) -> list[str | None]:
+        """Those of the scenario as written, and those that the candidate adds."""
+        return [*self._problem.variants, *self._added_failures]
+
+    @property
+    def _kinds(self) -> Mapping[str | None, str]:
+        return {**self._problem.failure_kinds, **self._added_failures}
 
     def _report(self, stage: str, configuration: Configuration, unmoved: Sequence[CheckName] = ()) -> None:
         self.stage, self.finding = stage, Finding("unconfirmed", configuration, self._cases, unmoved=unmoved)
@@ -130,7 +144,7 @@ class _Search:
         first: dict[object, Case] = {}
         for trial in failed:
             case, cause = trial.run.case, tuple(config.name for config in trial.main_configs[:1])
-            is_standard = case.variant in self._problem.failure_kinds
+            is_standard = case.variant in self._kinds
             for key in [(check.id, cause) for check in trial.failures] if is_standard else [case.variant]:
                 first.setdefault(key, case)
         return list(dict.fromkeys(first.values()))
@@ -148,24 +162,25 @@ class _Search:
         """Yield the runs that are most likely to fail first, because a failure wastes all runs before it."""
         problem, seeds = self._problem, self._problem.seeds
         searched = {case.variant for case in self._cases}
-        tested = [each for each in problem.variants if each in searched or each not in problem.redundant_variants]
-        likely = [each for each in tested if each in searched or each not in problem.failure_kinds]
+        tested = [each for each in self._variants if each in searched or each not in problem.redundant_variants]
+        likely = [each for each in tested if each in searched or each not in self._kinds]
         yield from (_cases_of(likely, seeds[:count]) for count in (1, BRIEF_SEEDS))
         yield [trial.run.case for trial in self._probe.failed({}, _cases_of(problem.variants, seeds[:1]))]
+        yield _cases_of(self._added_failures, seeds[:1])
         trials = self._probe.trials(self._candidate, _cases_of(likely, seeds[:BRIEF_SEEDS]))
         tight = {trial.run.case.variant for trial in trials if not trial.has_short_waits}
         likely = [each for each in likely if each in tight]
         yield _cases_of(likely, seeds[:EARLY_SEEDS])
         yield _cases_of(problem.variants, seeds[:1])
         yield _cases_of(likely, seeds)
-        yield _cases_of(problem.variants, seeds[:BRIEF_SEEDS])
+        yield _cases_of(self._variants, seeds[:BRIEF_SEEDS])
         brief_kinds = self._brief_kinds()
-        near = [each for each in tested if problem.failure_kinds.get(each) not in brief_kinds]
+        near = [each for each in tested if self._kinds.get(each) not in brief_kinds]
         yield from (_cases_of(near, seeds[:count]) for count in (EARLY_SEEDS, None))
 
     def _brief_kinds(self) -> set[str]:
         """Return the kinds of failure that are far from every limit. One that has failed on a later seed is not."""
-        kinds, seeds = self._problem.failure_kinds, self._problem.seeds[:BRIEF_SEEDS]
+        kinds, seeds = self._kinds, self._problem.seeds[:BRIEF_SEEDS]
         trials = self._probe.trials(self._candidate, _cases_of(kinds, seeds))
         near = [trial.run.case for trial in trials if not trial.has_short_waits]
         late = [case for case in self._cases if case.seed not in seeds]
@@ -176,17 +191,17 @@ class _Search:
 
         A variant or a kind of failure that the search did not need is represented by its tightest run.
         """
-        problem, kinds = self._problem, self._problem.failure_kinds
+        problem, kinds = self._problem, self._kinds
 
         def group_of(case: Case) -> str | None:
             return kinds.get(case.variant, case.variant)
 
         searched = set(map(group_of, self._cases))
-        tested = [each for each in problem.variants if each not in problem.redundant_variants]
+        tested = [each for each in self._variants if each not in problem.redundant_variants]
         trials = self._probe.trials(self._candidate, _cases_of(tested, problem.seeds[:BRIEF_SEEDS]))
         tightest = {group_of(each.run.case): each.run.case for each in sorted(trials, key=attrgetter("wait_share"))}
         others = self._cheapest([case for group, case in tightest.items() if group not in searched])
-        failed = self._probe.failed({}, _cases_of(kinds, problem.seeds[:1]))
+        failed = self._probe.failed({}, _cases_of(problem.failure_kinds, problem.seeds[:1]))
         far = self._brief_kinds() - {group_of(trial.run.case) for trial in failed}
         distant = [case for case in others if kinds.get(case.variant) in far]
         return [*self._cases, *(case for case in others if case not in distant)], distant

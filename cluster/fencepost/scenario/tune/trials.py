@@ -133,7 +133,9 @@ def simulate(document: Document, overrides: Assignments, run: Run) -> Trial:
 def _plan_of(document: Document, overrides: Assignments, run: Run) -> Plan:
     """Raises ScenarioError, also for settings that are legal only one at a time."""
     plan = make_plan(document, run.case.variant, (*overrides, *run.assignments))
-    if conflicts(plan) and (added := added_conflicts(make_plan(document, run.case.variant, overrides), plan)):
+    is_standard = plan.variant is not None and plan.scenario.variants[plan.variant].failure is not None
+    own_variant = None if is_standard else plan.variant  # without the settings, there may be no such failure
+    if conflicts(plan) and (added := added_conflicts(make_plan(document, own_variant, overrides), plan)):
         raise ScenarioError(added)
     return _at_lower_load(plan) if run.case.is_screened else plan
 
