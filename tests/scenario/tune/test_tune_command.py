@@ -18,6 +18,7 @@ from fencepost.scenario.sweep.variations import parse_variation
 from fencepost.scenario.tune import problem as problem_module
 from fencepost.scenario.tune import trials
 from fencepost.scenario.tune.problem import Problem
+from fencepost.scenario.tune.settings import CURE
 from fencepost.scenario.tune.trials import Case, Checked, Run, Trial
 
 EXAMPLE = known_scenario("zone-loss-and-pause").path.read_text()
@@ -344,3 +345,20 @@ def test_confirmation_includes_the_standard_failures_that_only_its_settings_have
     """
     answer = json.loads(command(text, "--json", *(f"--vary={each}" for each in vary)).stdout)
     assert (answer["settings"] if answer["answer"] == "confirmed" else None) == settings
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("library", "name", "value", "cures"),
+    [
+        ("librdkafka", "message.timeout.ms", 8000, ["message.timeout.ms=300000"]),
+        ("java", "delivery.timeout.ms", 40000, ["delivery.timeout.ms=120000"]),
+        ("java", "delivery.timeout.ms", 120000, []),
+    ],
+)
+def test_shortened_delivery_timeout_is_restored_before_the_brokers_change(library, name, value, cures):
+    text = LINGER.replace("config: {linger.ms: 900}", f"library: {library}, config: {{{name}: {value}}}")
+    configs = Config("broker.session.timeout.ms", "9000"), Config(name, str(value), "shop")
+    trial = Trial(Run((), Case(None, 1)), (Checked("sent", passes=False, harms=("failed",)),), configs, configs)
+    moves = Problem(read_document(text)).moves(trial)
+    assert [next(move.setting.assignments(move.value)) for move in moves if move.rank == CURE] == cures

@@ -108,6 +108,8 @@ class Candidates:
                 for move in self._of_number(plan, paths, own, is_main=is_main):
                     is_unlikely = only_waits_fail and config.name.endswith(".ms") and move.value > own
                     yield move._replace(rank=FURTHER) if is_unlikely else move
+        if "failed" in harms:
+            yield from self._of_shortened_delivery(plan, trial)
         for config, share in trial.needed_shares:
             if number := self._numbers.get(_paths_of(plan, config)):
                 value = Decimal(f"{float(config.value) * share:.2g}") // 1
@@ -133,6 +135,15 @@ class Candidates:
                 yield from self._of_number(plan, paths, own, is_main=False, usual=Decimal(value))
                 if rank == CURE and (number := self._numbers[paths]):
                     yield Move(number, number.nearest(Decimal(value)), CURE)
+
+    def _of_shortened_delivery(self, plan: Plan, trial: Trial) -> Iterator[Move]:
+        """Let a send outlast a failover, which is safer than to hurry every failover of the cluster."""
+        for config in trial.main_configs:
+            paths = _paths_of(plan, config)
+            if java_name(config.name) == "delivery.timeout.ms" and (number := self._numbers.get(paths)):
+                default = _default(plan, paths[0])
+                if Decimal(config.value) < default:
+                    yield Move(number, number.nearest(default), CURE)
 
     def _of_retries(self, plan: Plan, paths: tuple[Path, ...]) -> Iterator[Move]:
         """Restore the default, because a count that is just enough for these faults is poor advice.
