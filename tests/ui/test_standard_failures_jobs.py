@@ -57,7 +57,7 @@ def test_kind_has_its_row_from_the_start_and_passes_only_with_all_its_runs() -> 
         return [row["verdict"] for row in failure_summary(results, lambda _: None)["rows"]]
 
     results.results.append(result)
-    assert verdicts() == ["1 of 2 runs passed", "not run"]
+    assert verdicts() == ["1 of 2 runs done", "not run"]
     results.results.append(replace(result, seed=2))
     assert verdicts() == ["PASS", "not run"]
     assert failure_summary(results, lambda _: None)["sentences"] == ["Only 2 of 4 runs finished."]

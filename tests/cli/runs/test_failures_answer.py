@@ -10,6 +10,7 @@ from tests.cli.in_process import run_in_process
 
 import fencepost
 from fencepost.analysis.report import CheckResult
+from fencepost.analysis.report.result import Margin
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.library import known_scenario
@@ -99,6 +100,38 @@ def test_answer_stays_short_with_many_broken_checks(passed):
 def test_answer_without_all_its_runs_is_no_pass(passed):
     assert results_of_example(passed).closing_line() == "PASS: Every check holds under 12 kinds of failure."
     assert results_of_example(passed, seed_count=2).closing_line().startswith("INCONCLUSIVE: Only 20 of 40 runs")
+
+
+@pytest.mark.parametrize(
+    ("changes", "finding", "verdict"),
+    [
+        (
+            {"outcome": "violated", "expected": "violated"},
+            "Check reads failed as expected in deploy. Every other check holds under 12 kinds of failure.",
+            "PASS: failed as expected",
+        ),
+        ({"outcome": "unknown", "unseen": True}, "Every observable check holds under 12 kinds of failure.", "PASS"),
+    ],
+)
+def test_pass_does_not_claim_a_check_that_did_not_hold(passed, changes, finding, verdict):
+    results = results_of_example(passed)
+    results.results[-1] = replace(results.results[-1], checks=(replace(passed.checks[0], **changes),))
+    assert results.sentences()[0] == finding
+    assert results.table().rows[-1].verdict_with_reason == verdict
+
+
+@pytest.mark.parametrize("has_limit", [True, False])
+def test_worst_of_passed_runs_is_nearest_its_limit_or_else_waited_longest(passed, has_limit):
+    durable = CheckResult("durable", "finally", "no-lost-acks", "holds", "holds", margin=Margin(0, 0))
+
+    def run_with(seed, wait_s):
+        reads = replace(passed.checks[0], margin=Margin(wait_s, 4, "s"))
+        if has_limit:
+            return replace(passed, seed=seed, checks=(durable, reads))
+        return replace(passed, seed=seed, checks=(durable,), delays=(replace(passed.delays[0], longest_s=wait_s),))
+
+    runs = [run_with(1, 1.0), run_with(2, 3.0), run_with(3, 2.0)]
+    assert [run.seed for run in results_of_example(passed).worst_first(runs)] == [2, 3, 1]
 
 
 def test_web_form_opens_a_case():

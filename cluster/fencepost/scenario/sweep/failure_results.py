@@ -7,8 +7,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.cluster.wording import count, listed, some_of
+from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import CheckResult, RunResult
+from fencepost.analysis.report.check_findings import CheckFindings, failed_checks
 from fencepost.analysis.report.failures import blamed_settings, failures_of
 from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures, bound_legend
@@ -17,7 +19,7 @@ from fencepost.analysis.report.figures.table import Row, Table
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.markdown import Failure
 from fencepost.analysis.report.remarks import merged_sentences
-from fencepost.analysis.report.terminal import REPLAY_PREFIX, unchecked_loss
+from fencepost.analysis.report.terminal import REPLAY_PREFIX, fails_on_purpose, unchecked_loss
 from fencepost.analysis.report.variants import brief_table
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, PASS, VERDICTS, VerdictWords, worst
 from fencepost.lab.selectors import COORDINATOR_TOPICS
@@ -80,12 +82,17 @@ class FailureResults:
 
     def worst_run(self, results: Sequence[RunResult] = ()) -> RunResult:
         """Return the worst of some runs, by default of all."""
-        return max(results or self.results, key=_severity)
+        return max(results or self.results, key=self._severity)
 
-    @staticmethod
-    def worst_first(results: Sequence[RunResult]) -> list[RunResult]:
+    def worst_first(self, results: Sequence[RunResult]) -> list[RunResult]:
         """Return some runs in the order of `worst_run`."""
-        return sorted(results, key=_severity, reverse=True)
+        return sorted(results, key=self._severity, reverse=True)
+
+    def _severity(self, result: RunResult) -> tuple[int, int, list[float], float]:
+        """Every margin counts, because all runs that pass have the same one on a check such as `no-lost-acks`."""
+        excesses = sorted((_badness(check)[1] for check in result.checks if check.margin), reverse=True)
+        waits_s = [] if self.chosen.lags(result.variant) else [delay.longest.value for delay in result.delays]
+        return VERDICTS.index(BY_NAME[result.verdict]), result.lost, excesses, max(waits_s, default=0)
 
     def broken_checks(self) -> list[BrokenCheck]:
         """Return each check that was not as expected in some run, the undecided ones last."""
@@ -139,12 +146,13 @@ class FailureResults:
 
     def closing_line(self) -> str:
         """Return a command's last line."""
+        return self.verdict.closing_line(self._finding() + self.loss_note())
+
+    def loss_note(self) -> str:
+        """Return what follows a pass that lost records, with a leading space."""
         with_loss = sum(bool(unchecked_loss(result)) for result in self.results)
-        is_loss_unchecked = with_loss and self.verdict is PASS
-        note = (
-            f" {count(with_loss, 'run')} lost or skipped records, which no check forbids." if is_loss_unchecked else ""
-        )
-        return self.verdict.closing_line(self._finding() + note)
+        is_unchecked = with_loss and self.verdict is PASS
+        return f" {count(with_loss, 'run')} lost or skipped records, which no check forbids." if is_unchecked else ""
 
     def _finding(self) -> str:
         verdicts = {row: _verdict(results) for row, results in self.by_row().items()}
@@ -156,9 +164,20 @@ class FailureResults:
         if not self.is_complete and verdict is not FAIL:
             return f"Only {len(self.results)} of {self.expected_count} runs finished."
         if verdict is PASS:
-            return f"Every check holds under {' and '.join(total for own, total in groups if own)}."
+            return f"{self._passed_checks()} under {' and '.join(total for own, total in groups if own)}."
         subject = " and ".join(f"{own.count(verdict)} of {total}" for own, total in groups if verdict in own)
         return f"{subject} {'broke a check' if verdict is FAIL else 'could not be decided'}."
+
+    def _passed_checks(self) -> str:
+        """A run also passes with a check that fails as expected, or that its backend cannot observe."""
+        is_partial = any(check.unseen for result in self.results for check in result.checks)
+        holds = "observable check holds" if is_partial else "check holds"
+        names = failed_checks(map(CheckFindings.of, self.results))
+        if not names:
+            return f"Every {holds}"
+        rows = [row for row, results in self.by_row().items() if any(map(fails_on_purpose, results))]
+        failed = f"{noun_for(len(names), 'Check')} {listed(names)} failed as expected in {some_of(rows)}."
+        return f"{failed} Every other {holds}"
 
     def notes(self) -> list[str]:
         """Return what the answer covers, the most important first."""
@@ -229,6 +248,8 @@ def _has_lost(result: RunResult) -> bool:
 
 def _reason(results: Sequence[RunResult]) -> str:
     unexpected = [check for result in results for check in result.checks if not check.is_as_expected]
+    if not unexpected and any(map(fails_on_purpose, results)):
+        return "failed as expected"
     violated = [check for check in unexpected if check.outcome != "unknown"]
     return reason_text(check.id for check in violated or unexpected)
 
@@ -237,11 +258,6 @@ def _badness(check: CheckResult) -> tuple[bool, float]:
     """Order the results of one check. A margin counts as a share of its limit, so that checks compare too."""
     excess = check.violation_count if check.margin is None else check.margin.excess / (abs(check.margin.limit) or 1)
     return check.outcome != "unknown", excess
-
-
-def _severity(result: RunResult) -> tuple[int, int, float]:
-    excesses = (_badness(check)[1] for check in result.checks if check.margin)
-    return VERDICTS.index(BY_NAME[result.verdict]), result.lost, max(excesses, default=0)
 
 
 def _without_times(figures: Figures) -> Figures:

@@ -112,13 +112,15 @@ def _closing_line(results: FailureResults) -> str:
     """The heading, just above it, has counted the kinds."""
     if results.verdict is FAIL and (names := _unexpected_failures(results)):
         return FAIL.closing_line(f"{noun_for(len(names), 'check')} {listed(names)} failed.")
+    if results.verdict is PASS:
+        return PASS.closing_line(f"{count(len(results.results), 'run')} passed.{results.loss_note()}")
     return results.closing_line()
 
 
 def _with_progress(row: Row, done: int, expected: int) -> Row:
     """A row has not passed until all of its runs have."""
     if done < expected and row.verdict in ("", PASS.word):
-        return replace(row, verdict=f"{done} of {count(expected, 'run')} passed" if done else "not run")
+        return replace(row, verdict=f"{done} of {count(expected, 'run')} done" if done else "not run")
     return replace(row, verdict=row.verdict_with_reason)
 
 
