@@ -44,7 +44,9 @@ def expect_table_of_kinds(page: Page) -> None:
     expect(page.locator("#results thead")).to_contain_text("reads: limit 9 s")
     assert [track.evaluate(_PASSES_LIMIT) for track in page.locator("#results .limited").all()] == [False, True]
     expect(page.locator("#causes")).to_contain_text("session.timeout.ms=14000")
-    expect(page.locator("#selected-run h2").first).to_contain_text("Why a record waited")
+    wait = page.locator("#results td:has(.limited)").last.inner_text().strip()
+    expect(page.locator("#selected-run h2").first).to_have_text(f"Why a record waited {wait} for billing")
+    expect(page.locator("#causes")).to_contain_text(f"delay(group:billing) was {wait}.")
     expect(page.locator("#account")).to_have_count(1)
 
 

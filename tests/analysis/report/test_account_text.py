@@ -3,6 +3,7 @@
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account, Link
 from fencepost.analysis.report.account_text import account_lines
+from fencepost.analysis.report.failures import cause_of
 
 
 def lines_of(*links, **options):
@@ -46,13 +47,14 @@ def test_only_a_verbose_account_has_a_part_that_rounds_to_nothing():
 
 def test_long_sentence_wraps_before_the_column_of_waits():
     *first, last = lines_of(Link("quota", 1.0, "word " * 40, 120.0))
-    assert len(last) == 80 and last.endswith("  120.0 s")
-    assert first and max(map(len, first)) <= 80 - len("  120.0 s")
+    assert len(last) == 80 and last.endswith("  120 s")
+    assert first and max(map(len, first)) <= 80 - len("  120 s")
 
 
 def test_rounded_parts_do_not_exceed_the_wait():
     parts = Link("broker-session", 2.0, "Session.", 8.46), Link("find-leader", 10.46, "Finding.", 0.56)
     assert words_of(*parts) == ["2.0s Session. 8.4 s", "10.5s Finding. 0.6 s"]
+    assert cause_of(Account("Why", parts, Harm("send-wait", ""), 9.02)) == "Session. That took 8.4 s."
 
 
 def test_wait_that_runs_meanwhile_follows_the_part():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 
 import pytest
 
@@ -48,7 +49,7 @@ from fencepost.scenario.language.planning.plan import PlannedCheck
 from fencepost.scenario.run.checks.observer import Observer
 from fencepost.scenario.run.checks.recovery_watch import watch_for
 from fencepost.scenario.run.checks.verdicts import CheckEvaluator
-from fencepost.scenario.run.checks.watches import Watch
+from fencepost.scenario.run.checks.watches import SeenValues, Watch
 
 HEAD = """
 lab: v1
@@ -170,6 +171,20 @@ def test_healing_of_a_later_firing_does_not_extend_the_scope() -> None:
 def test_failed_condition_reports_observed_values(check: str, detail: str) -> None:
     history = [leader(-1, 1, 0), leader(2, 2, 1), seconds(2.5, FIRED.event), ENDED]
     assert evaluated(check, history).detail == detail
+
+
+@pytest.mark.parametrize(
+    ("limit", "wait_ms", "seen"),
+    [("5s", 30_107, "30 s"), ("5s", 6_149, "6.1 s"), ("30s", 30_107, "30.107 s"), ("2s", 2_004, "2.004 s")],
+)
+def test_wait_is_rounded_as_in_the_rest_of_a_result_unless_it_would_read_as_its_limit(
+    limit: str, wait_ms: int, seen: str
+) -> None:
+    condition = planned(f"finally: outage(orders-0) < {limit}").expression
+    assert condition is not None
+    values = SeenValues(replace(condition, terms=(replace(condition.terms[0], read=lambda _: wait_ms),)))
+    values.note(Scope(ClusterState({}, [], []), {}))
+    assert str(values) == f"outage(orders-0) was {seen}"
 
 
 def test_always_starts_once_its_variables_are_bound() -> None:

@@ -71,7 +71,7 @@ class Account:
     """The chain of links from the steps of a run to one harm."""
 
     title: str
-    """A heading without a full stop, such as `Why shop waited for 29.8 s`."""
+    """A heading without a full stop, such as `Why shop waited for 30 s`."""
     links: tuple[Link, ...]
     harm: Harm | None = None
     wait_s: float | None = None

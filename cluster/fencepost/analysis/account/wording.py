@@ -206,7 +206,7 @@ def meanwhile_sentence(wait: Reason, length_s: float) -> str:
 
 def wait_title(harm: Harm, wait_s: float) -> str:
     """Return the heading of a wait's account."""
-    length = f"{wait_s:,.1f} s" if wait_s >= 0.1 else f"{1000 * wait_s:.0f} ms"  # as exact as the parts below it
+    length = duration_text(wait_s) if wait_s >= 0.1 else f"{1000 * wait_s:.0f} ms"
     match harm.kind:
         case "failed-send":
             return f"Why a send of {shown(harm.client)} got no acknowledgement in {length}"

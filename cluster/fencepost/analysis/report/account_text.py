@@ -1,8 +1,8 @@
 """Lays out an account as the rows that the terminal, the pages and a failed test show.
 
-Why shop waited for 29.8 s
+Why shop waited for 30 s
    2.0s  c1 and c2 are killed.
-  10.0s  b1 is killed. No successor can be elected.          20.2 s
+  10.0s  b1 is killed. No successor can be elected.            20 s
   30.2s  The controller waits for the session of b1.          9.0 s
 """
 
@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account, Link
 from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.layout import WIDTH, wrapped
 from fencepost.base.columns import columns_of
 
@@ -36,7 +37,12 @@ class AccountRow(NamedTuple):
 
 def account_rows(account: Account) -> list[AccountRow]:
     """Return the rows of a page."""
-    return _rows(_without_excess(_without_negligible_parts(account)))
+    return _rows(shown_links(account))
+
+
+def shown_links(account: Account) -> list[Link]:
+    """Return the links with the lengths that the rows state, which a text beside them must repeat."""
+    return _without_excess(_without_negligible_parts(account))
 
 
 def _without_negligible_parts(account: Account) -> list[Link]:
@@ -62,9 +68,9 @@ def _rows(links: Sequence[Link]) -> list[AccountRow]:
         if link.wait_s is None:
             rows.append(AccountRow(link.at_s, "fault" if link.steps else "cluster", link.text))
         elif rows and not rows[-1].wait and abs(link.at_s - rows[-1].at_s) < _SAME_TIME_S:
-            rows[-1] = rows[-1]._replace(text=f"{rows[-1].text} {link.text}", wait=_length(link.wait_s))
+            rows[-1] = rows[-1]._replace(text=f"{rows[-1].text} {link.text}", wait=wait_text(link.wait_s))
         else:
-            rows.append(AccountRow(link.at_s, "cluster", link.text, _length(link.wait_s)))
+            rows.append(AccountRow(link.at_s, "cluster", link.text, wait_text(link.wait_s)))
     return rows
 
 
@@ -73,14 +79,9 @@ def _time_in_order(link: Link) -> float:
     return link.at_s + (_SAME_TIME_S if link.meanwhile_s else 0)
 
 
-def _length(wait_s: float) -> str:
-    """Format the length of a part. It keeps its tenths, so that a reader can add the parts up."""
-    return f"{wait_s:,.1f} s" if wait_s >= _SAME_TIME_S else f"{wait_s * 1000:.0f} ms"
-
-
 def account_lines(account: Account, *, verbose: bool = False, is_brief: bool = False) -> Iterator[str]:
     """Yield the terminal's lines. A brief account omits routine events, and has the sum of its minor parts."""
-    links = _without_excess(list(account.links) if verbose else _without_negligible_parts(account))
+    links = _without_excess(list(account.links)) if verbose else shown_links(account)
     omitted = _minor_parts(links, account.wait_s or 0) if is_brief else []
     is_about_record = account.harm is not None and account.wait_s is None
     if is_brief and is_about_record:
@@ -93,7 +94,7 @@ def account_lines(account: Account, *, verbose: bool = False, is_brief: bool = F
         time = f"{row.at_s:{decimals + 4}.{decimals}f}s"
         yield from _with_wait(f"{time}  {row.text}", row.wait, hanging=len(time) + 5)
     if omitted:
-        total = _length(sum(part.wait_s or 0 for part in omitted))
+        total = wait_text(sum(part.wait_s or 0 for part in omitted))
         yield from _with_wait(f"{'':8}In {count(len(omitted), 'shorter part')} (see --verbose).", total, hanging=11)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account
+from fencepost.analysis.report.account_text import shown_links
 from fencepost.analysis.report.figures.definitions import Figure, wait_text
 from fencepost.analysis.report.harm import shown_anomalies
 from fencepost.analysis.report.markdown import Failure
@@ -40,9 +41,10 @@ def failures_of(result: RunResult, subject: str = "") -> list[Failure]:
 
 def cause_of(account: Account) -> str:
     """Return the main parts of a wait, or else the events that a setting decided. Each has its settings."""
-    if not account.parts:
+    parts = [link for link in shown_links(account) if link.wait_s is not None]
+    if not parts:
         return " ".join(dict.fromkeys(link.text for link in account.links if link.configs))
-    longest, *others = sorted(account.parts, key=lambda part: part.wait_s or 0, reverse=True)
+    longest, *others = sorted(parts, key=lambda part: part.wait_s or 0, reverse=True)
     major = [part for part in others if (part.wait_s or 0) >= _MAJOR_SHARE * (account.wait_s or 0)]
     return " ".join(f"{part.text} That took {wait_text(part.wait_s or 0)}." for part in (longest, *major))
 

@@ -10,6 +10,7 @@ from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.cluster.steps import Steps
 from fencepost.analysis.cluster.wording import first_few
 from fencepost.analysis.outages.wait_times import Window
+from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime
@@ -34,6 +35,7 @@ class StepTimes(Steps):
 
 
 _MEASURED = ("lag", "consumed", "latency", "delay", "outage", "rate", "metric", "errors")
+_WAITS = ("delay", "outage")
 _TRUTH_VALUES = ("all-partitions-led", "electable-partitions-led", "isr-full")
 
 SEEN_MAX = 5
@@ -45,12 +47,15 @@ class SeenValues:
 
     def __init__(self, expression: Expression) -> None:
         self._terms = expression.terms
+        self._constants = expression.constants
+        self._limits: list[Value] = []
         self._names: list[dict[str, None]] = [{} for _ in self._terms]
         self._numbers: list[list[float]] = [[] for _ in self._terms]
         self._unknown_sends: dict[str, int] = {}  # by the text of each `failed`
 
     def note(self, scope: Scope) -> None:
         """Record the current value of each term."""
+        self._limits = self._limits or [constant(scope) for constant in self._constants]
         for place, term in enumerate(self._terms):
             value, numbers = term.read(scope), self._numbers[place]
             if term.function == "failed" and isinstance(value, int):
@@ -73,13 +78,22 @@ class SeenValues:
         for term, names, numbers in zip(self._terms, self._names, self._numbers, strict=True):
             seen = list(first_few(list(names), SEEN_MAX))
             if numbers:
-                lowest, highest = (_duration(number) if term.is_duration else f"{number:g}" for number in numbers)
+                lowest, highest = (self._number_text(term, number) for number in numbers)
                 seen.append(lowest if lowest == highest else f"{lowest} to {highest}")
             if unknown := self._unknown_sends.get(term.text):
                 seen.append(f"plus {unknown:,} with a timeout or another unknown outcome")
             if seen:
                 parts.append(f"{term.text} was {', '.join(seen)}")
         return "; ".join(parts)
+
+    def _number_text(self, term: Term, number: float) -> str:
+        """A wait has the same figure as in the rest of a result, unless it would then read as its limit."""
+        if not term.is_duration:
+            return f"{number:g}"
+        rounded = wait_text(number / 1000)
+        limits = [wait_text(limit / 1000) for limit in self._limits if isinstance(limit, int | float)]
+        is_clear = bool(limits) and rounded not in limits
+        return rounded if term.function in _WAITS and is_clear else _duration(number)
 
 
 def _duration(ms: float) -> str:
