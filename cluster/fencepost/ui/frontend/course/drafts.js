@@ -89,11 +89,13 @@ export class Draft {
    * @param {string} shown The editor has a text even before there is a draft.
    */
   async mayHandIn(shown) {
+    const { revision } = this;
     let checked;
     do {
       checked = this.text;
       await this.drafts.refresh(); // by then, the store has accepted or rejected that text
     } while (checked !== this.text);
+    if (this.revision !== revision) return false; // the editor has loaded another text meanwhile
     const { text: saved } = this.drafts.read(this.name);
     if (saved === undefined || saved === (this.text ?? shown)) return true;
     this.text ??= shown;
