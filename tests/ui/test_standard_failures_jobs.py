@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from tests.scenario.sweep.sweep_runs import planned, results_with
 from tests.ui.small_failures import SMALL_FAILURES
 
 from fencepost.analysis.report.check_findings import CheckFindings, checks_sentence
@@ -13,6 +14,8 @@ from fencepost.scenario import read_document, run_in_simulation
 from fencepost.scenario.sweep.failure_cases import choose_failures
 from fencepost.scenario.sweep.failure_results import FailureResults
 from fencepost.scenario.sweep.failure_summary import failure_summary
+from fencepost.scenario.sweep.runs import MeasuredRun
+from fencepost.scenario.sweep.summary import sweep_summary
 from fencepost.ui.experiment.jobs import describe
 from fencepost.ui.runs.sources import Source
 
@@ -61,6 +64,27 @@ def test_kind_has_its_row_from_the_start_and_passes_only_with_all_its_runs() -> 
     results.results.append(replace(result, seed=2))
     assert verdicts() == ["PASS", "not run"]
     assert failure_summary(results, lambda _: None)["sentences"] == ["Only 2 of 4 runs finished."]
+
+    limit, *others = result.checks
+    quick = replace(limit, margin=replace(limit.margin, figure=0.005))
+    observation = replace(limit, id="slow", outcome="violated", expected="any")
+    results.results = [replace(result, checks=(quick, observation, *others))]
+    summary = failure_summary(results, lambda _: None)
+    assert [column["limit"] for column in summary["columns"] if "limit" in column] == ["reads: limit 9 s"]
+    assert summary["rows"][0]["cells"][0]["text"] == "0.005 s", "its column has one unit"
+
+
+@pytest.mark.parametrize(
+    ("verdicts", "is_claimed"),
+    [(["as-expected"] * 2, True), (["as-expected"], False), (["as-expected", "inconclusive"], False)],
+    ids=["passed", "cancelled", "value-not-tried"],
+)
+def test_sweep_says_that_checks_hold_only_if_it_passed(verdicts: list[str], is_claimed: bool) -> None:
+    sweep = planned("acks=1,all")
+    results = results_with(sweep, [])
+    for (combination, seed), verdict in zip(sweep.runs(), verdicts, strict=False):
+        results.add(MeasuredRun(combination, seed, verdict, checks=HOLDS))
+    assert ("Every check holds" in " ".join(sweep_summary(results)["sentences"])) == is_claimed
 
 
 @pytest.mark.parametrize(

@@ -49,7 +49,7 @@ class _Limit:
             return {"text": "?" if checks else "-", "share": 0, "is_harm": False}
         longest = Amount.greatest(amounts)
         return {
-            "text": longest.text(_TIME.text),
+            "text": _TIME.range_text([longest], in_seconds=True),
             "share": round(min(1, longest.value / (_BAR_LIMITS * self.limit_s)), 3),
             "limit_share": 1 / _BAR_LIMITS,
             "is_harm": any(check.is_failure for check in checks),
@@ -59,7 +59,8 @@ class _Limit:
         """Whether a column of the table would repeat this one."""
         is_own_term = any(term == figure for term, _ in self.check.term_values)
         texts = tuple(self.cell(row)["text"] for row in range(len(table.rows)))
-        return is_own_term or (figure.is_time and table.cells(figure) == texts)
+        has_same_cells = figure.is_time and tuple(row.cell(figure, in_seconds=True) for row in table.rows) == texts
+        return is_own_term or has_same_cells
 
 
 def failure_summary(results: FailureResults, source_of: SourceOf) -> dict[str, Any]:
@@ -126,7 +127,7 @@ def _with_progress(row: Row, done: int, expected: int) -> Row:
 
 def _limits(runs_by_row: Sequence[Sequence[RunResult]]) -> list[_Limit]:
     """Return the limits on times. The scenario's own variants may give one ID to several checks."""
-    checks_by_row = [[check for run in runs for check in run.checks] for runs in runs_by_row]
+    checks_by_row = [[check for run in runs for check in run.checks if check.expected != "any"] for runs in runs_by_row]
     limits: dict[tuple[str, str], _Limit] = {}
     for check in (check for checks in checks_by_row for check in checks):
         key, margin = (check.id, check.statement), check.margin

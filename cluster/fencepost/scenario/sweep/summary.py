@@ -94,7 +94,9 @@ def _headlines(results: SweepResults) -> list[str]:
         )
         for row, runs in zip(table.rows, results.by_combination(), strict=True)
     ]
-    finding, has_loss = checks_sentence(rows), any(table.values(LOST))
+    # Runs that are missing, or that never tried their varied value, may yet break a check.
+    is_decided = results.verdict is PASS or bool(failed_checks(run.checks for run in results.runs()))
+    finding, has_loss = checks_sentence(rows) if is_decided else "", any(table.values(LOST))
     # The other variants' lines would each repeat that nothing was lost.
     is_table_enough = bool(finding) and not has_loss
     lines = led_by_checks(finding, lines[:1] if is_table_enough else lines, has_loss=has_loss)
