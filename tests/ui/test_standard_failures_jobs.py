@@ -52,6 +52,17 @@ def test_found_settings_and_varied_values_keep_the_failures() -> None:
     assert varied["combinations"] == 2 * tuned["combinations"]
 
 
+@pytest.mark.parametrize(
+    ("path", "wrong", "right"), [("expect/reads/finally", "abc", "8s"), ("clients/shop/rate", "fast", "2/s")]
+)
+def test_mistake_beside_the_failures_keeps_and_marks_its_field(path: str, wrong: str, right: str) -> None:
+    edit = {"path": path, "index": 0, "typed": wrong}
+    form = describe({"query": Source(text=SMALL_FAILURES).query, "edit": edit}, print)
+    assert form["mistaken"] == [path] and form["failures"]
+    corrected = describe({"query": form["query"], "edit": edit | {"typed": right}}, print)
+    assert (corrected["problems"], corrected["combinations"]) == ([], 2)
+
+
 def test_kind_has_its_row_from_the_start_and_passes_only_with_all_its_runs() -> None:
     results = FailureResults(choose_failures(read_document(SMALL_FAILURES), None, (), ["sim"]), 2)
     result = run_in_simulation(results.chosen.plans[0], 1, "").result

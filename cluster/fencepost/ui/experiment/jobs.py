@@ -143,7 +143,6 @@ def _form(draft: ExperimentDraft) -> dict[str, Any]:
     with suppress(ScenarioError):
         variants = draft.written.get("variants")
         form["known_variants"] = list(variants) if isinstance(variants, dict) else []
-        form["combinations"] = draft.combination_count
         form["has_range"] = any(variation.has_range for variation in draft.variations)
         form["groups"] = list(map(asdict, setting_groups(draft)))
         if (plan := valid_plan(draft)) is not None:
@@ -151,6 +150,8 @@ def _form(draft: ExperimentDraft) -> dict[str, Any]:
             form["targets"] = fault_targets(plan)
             form["stated"] = [] if draft.source.vary else [variation.name for variation in draft.stated.variations]
             form["checks"] = offered_checks([plan, *filter(None, map(valid_plan, _of_each_variant(draft)))])
+    with suppress(ScenarioError):  # it plans the standard failures, and a mistake must not take the fields away
+        form["combinations"] = draft.combination_count
     return form
 
 
