@@ -40,7 +40,10 @@ _OVERLAPS = """
     [...(getComputedStyle(element).overflow === "visible" ? [] : [element]), ...clipsOf(element.parentElement)];
   const shown = ({ box, clips }, other) => clips.filter((clip) => !other.clips.includes(clip))
     .reduce((rest, clip) => common(rest, clip.getBoundingClientRect()), box);
-  const overlap = (a, b) => !isEmpty(common(a.box, b.box)) && !isEmpty(common(shown(a, b), shown(b, a)));
+  // A result scrolls behind its opaque bar of buttons.
+  const barOf = ({ node }) => node?.parentElement.closest(".next-steps") ?? null;
+  const overlap = (a, b) =>
+    !isEmpty(common(a.box, b.box)) && barOf(a) === barOf(b) && !isEmpty(common(shown(a, b), shown(b, a)));
   const labels = nodes.flatMap((node) => {
     const parent = node.parentElement, picture = parent.closest("svg"), clips = clipsOf(parent);
     const isMarker = parent.previousElementSibling?.matches("path.callout"); // it is opaque

@@ -83,6 +83,8 @@ def tour(page, url, home):
         ("<p>leader<b style='margin-left: -1em'>epoch</b></p>", ["epoch / leader"]),
         ("<svg><text y=20>leader</text><text y=36>epoch</text></svg>", []),
         ("<div style='height: 1lh; overflow: auto'>leader<br>scrolled</div><div>epoch</div>", []),
+        ("<p>leader<b class=next-steps style='margin-left: -1em'>epoch</b></p>", []),
+        ("<p class=next-steps>leader<b style='margin-left: -1em'>epoch</b></p>", ["epoch / leader"]),
         ("<button>undefined</button>", ["undefined / a missing value"]),
         ("<button title='NaN s'>wait</button>", ["NaN s / a missing value"]),
     ],
