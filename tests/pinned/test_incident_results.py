@@ -114,8 +114,8 @@ def ending(name, run_of, capsys):
             ["7 at the end", "0.3 s"],
             ["1 at the end", "3.0 s"],
         ),
-        ("idle-connection-dropped", ["p1: connections.max.idle.ms=3000"], ["up to 10 s"], ["up to 0.1 s"]),
-        ("late-end-txn", ["transaction.version=2"], ["8 at the end"], ["0 at the end"]),
+        ("idle-connection-dropped", ["p1: connections.max.idle.ms=3000 (was 540000)"], ["up to 10 s"], ["up to 0.1 s"]),
+        ("late-end-txn", ["transaction.version=2 (was 1)"], ["8 at the end"], ["0 at the end"]),
     ],
 )
 def test_ending_has_the_settings_and_each_figure_once(settings, written, fixed, ending):
