@@ -15,7 +15,7 @@ from pathlib import Path
 
 from playwright.sync_api import Page
 from tests.ui.exported_site import browser_page
-from tests.ui.test_page_in_browser import served
+from tests.ui.ui_server import served
 
 INCIDENTS = ("replica-catch-up", "poison-record", "topic-recreated")
 RATIO_MAX = 1.1

@@ -15,7 +15,7 @@ from statistics import median
 
 from tests.bench.baseline import in_turn
 from tests.ui.exported_site import browser_page
-from tests.ui.test_page_in_browser import served
+from tests.ui.ui_server import served
 
 RATIO_MAX = 1.2
 

@@ -1,7 +1,6 @@
 """Runs `fencepost learn` in the test's process."""
 
 import typer
-from tests.frontend.test_pure_functions import node  # noqa: F401
 from typer.testing import CliRunner
 
 from fencepost.cli.learning import learn

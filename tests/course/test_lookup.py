@@ -7,7 +7,7 @@ from dataclasses import asdict
 import pytest
 from confluent_kafka import KafkaError
 from tests.course.learn_command import run_learn
-from tests.frontend.test_pure_functions import node  # noqa: F401
+from tests.frontend.node_command import node  # noqa: F401
 from tests.pinned.run_errors import check_indexed_errors
 from tests.tidy import generate_glossary
 

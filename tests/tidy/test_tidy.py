@@ -88,3 +88,9 @@ def test_only_a_partition_assigns_its_fields() -> None:
         and ast.unparse(node.value).endswith(("partition", "replica"))
     ]
     assert assignments == []
+
+
+def test_no_file_imports_from_a_test_file():
+    imports_test_file = re.compile(r"^from tests\.[\w.]*\btest_\w+ import", re.MULTILINE)
+    importers = [path.name for path in (ROOT / "tests").rglob("*.py") if imports_test_file.search(path.read_text())]
+    assert importers == [], "Move the shared helper to a module whose name does not start with test_."

@@ -5,17 +5,11 @@ import zipfile
 
 import pytest
 from playwright.sync_api import expect
-from tests.course.assignments.assignment_answers import CORRECT, WRONG, source_of
+from tests.course.assignments.assignment_answers import CORRECT, WRONG
+from tests.ui.assignment_page import run
 from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, served, shared_site
 
 pytestmark = [pytest.mark.live, pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH")]
-
-
-def run(page, body):
-    page.click(".cm-content")
-    page.keyboard.press("ControlOrMeta+a")
-    page.keyboard.insert_text(source_of("high-watermark", body))
-    page.keyboard.press("Control+Enter")
 
 
 @pytest.mark.extended

@@ -22,7 +22,7 @@ from tests.doubles.reserved_ports import reserved_port
 from tests.doubles.waiting import eventually
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.live_cluster import FENCEPOST, fencepost, running_cluster
-from tests.ui.test_page_in_browser import AXE, click, download, show
+from tests.ui.run_page import AXE, click, download, show
 
 from fencepost.lab.supervisor.samples import list_samples
 

@@ -5,11 +5,11 @@ import re
 import pytest
 from playwright.sync_api import expect
 from tests.course.assignments.assignment_answers import WRONG
+from tests.ui.assignment_page import run
 from tests.ui.legibility import illegible
-from tests.ui.test_assignment_page import run
-from tests.ui.test_lesson_views import advance, rendered, run_change
-from tests.ui.test_page_in_browser import click
-from tests.ui.test_progress_in_browser import pytestmark, reset, wait_until_saved  # noqa: F401
+from tests.ui.lesson_page import advance, rendered, run_change
+from tests.ui.progress_page import pytestmark, reset, wait_until_saved  # noqa: F401
+from tests.ui.run_page import click
 
 from fencepost.course.progress import load_progress, save_answer
 

@@ -11,13 +11,13 @@ import pytest
 from playwright.sync_api import expect
 from tests.course.assignments.assignment_answers import WRONG
 from tests.scenario.why.lossy_scenario import ONE_OF_TWO
+from tests.ui.assignment_page import run
 from tests.ui.experiment_page import Experimenter
 from tests.ui.legibility import illegible
+from tests.ui.lesson_page import advance, rendered, run_change
 from tests.ui.live_cluster import running_cluster
-from tests.ui.test_assignment_page import run
-from tests.ui.test_lesson_views import advance, rendered, run_change
-from tests.ui.test_page_in_browser import BUSY, LOSES, VARIANT, click
-from tests.ui.test_progress_in_browser import pytestmark  # noqa: F401
+from tests.ui.progress_page import pytestmark  # noqa: F401
+from tests.ui.run_page import BUSY, LOSES, VARIANT, click
 
 SIZES = ((1440, 900), (1280, 720))
 MISSION_FOR_EACH_PICTURE = ("spread-keys", "charge-twice", "lose-an-order", "lose-the-quorum", "two-leaders")

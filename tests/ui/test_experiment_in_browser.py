@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Page, expect
-from tests.analysis.report.test_lower_bounds import PAUSED_LEADER
+from tests.analysis.report.unfinished_runs import PAUSED_LEADER
 from tests.cli.in_process import run_in_process
 from tests.ui.experiment_page import Experimenter, figures
+from tests.ui.experiment_samples import OWN
 from tests.ui.exported_site import CHROMIUM
-from tests.ui.test_experiment_jobs import OWN
-from tests.ui.test_page_in_browser import AXE
+from tests.ui.run_page import AXE
 
 from fencepost.ui.runs.sources import Source
 

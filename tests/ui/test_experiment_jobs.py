@@ -5,14 +5,12 @@ from __future__ import annotations
 import base64
 import json
 import re
-import shlex
-import subprocess
-import sys
 import zlib
 from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.ui.experiment_samples import OWN, csv_of_command
 
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.document import with_override
@@ -27,26 +25,6 @@ from fencepost.ui.workers.worker import execute
 
 pytestmark = pytest.mark.thorough_except("is_rejected|link")
 
-OWN = """\
-# Why we lost orders.
-lab: v2
-name: own
-duration: 1s  # short
-cluster:
-  brokers: 3  # as in production
-  controllers: 1
-  profile: fast
-  topics:
-    orders: {replication-factor: 3}
-clients:
-  p1: {produce: orders, acks: all}
-  p2: {produce: orders}  # the second shop
-steps:
-  # The outage.
-  - {at: 100ms, slow: b1, latency: 5ms}
-  - at: 500ms
-    kill: b2  # the old machine
-"""
 KEYS = "sasl.oauthbearer.jwks.endpoint.url"
 
 
@@ -76,14 +54,6 @@ def typed(path: str, text: str, index: int = 0) -> dict[str, Any]:
 
 def settings(form: dict[str, Any]) -> dict[str, Any]:
     return {setting["path"]: setting for group in form["groups"] for setting in group["settings"]}
-
-
-def csv_of_command(command: str, folder: Path) -> str:
-    """Run a printed command in a shell, which also tests its quoting."""
-    line = f"{shlex.quote(sys.executable)} -m {command} --csv --jobs 1"
-    done = subprocess.run(["sh", "-c", line], cwd=folder, capture_output=True, text=True, check=False)
-    assert done.stdout, done.stderr
-    return done.stdout
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,6 @@ import csv
 import gzip
 import json
 import re
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -34,13 +32,6 @@ lesson:
   exercise: {task: Lose nothing., yours: [clients/p1/acks], runs: 7, solution: {clients: {p1: {acks: all}}}}
   mistakes: [People change the consumer]
 """
-
-
-def export(*arguments: object) -> tuple[int, str]:
-    """Run `fencepost export` and return its exit code and stderr."""
-    command = [sys.executable, "-m", "fencepost", "export", *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
-    return done.returncode, done.stderr
 
 
 def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> None:

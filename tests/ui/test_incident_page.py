@@ -10,6 +10,7 @@ import pytest
 from playwright.sync_api import expect
 from tests.cli.in_process import run_in_process
 from tests.ui.exported_site import CHROMIUM
+from tests.ui.incident_sample import CHART, INCIDENT, SYMPTOM
 
 pytestmark = [
     pytest.mark.live,
@@ -17,24 +18,6 @@ pytestmark = [
     pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
 ]
 
-SYMPTOM = "Writes <b>stall</b>."
-CHART = """  chart: {wait: p1, title: "p1's </script> wait"}\n"""
-INCIDENT = f"""
-lab: v2
-name: stall
-incident:
-  symptom: {SYMPTOM}
-  cause: The broker pauses.
-  metric: None
-  fix: Shorten the pause.
-{CHART}
-duration: 5s
-cluster: {{brokers: 1, controllers: 1, topics: {{orders: {{partitions: 1}}}}}}
-clients: {{p1: {{produce: orders, rate: 5/s}}}}
-steps: [{{id: stall, at: 1s, pause: b1, for: 3s}}]
-expect: [{{id: prompt, finally: delay(p1) < 1s, verdict: violated}}]
-variants: {{fix: {{patch: {{steps: {{stall: {{for: 500ms}}}}}}, verdicts: {{prompt: holds}}}}}}
-"""
 FILES = {
     "chart": INCIDENT,
     "drawing": INCIDENT.replace(CHART, ""),

@@ -1,10 +1,10 @@
 """In an exported course, the learner chooses a branch of a lesson, predicts its outcome, and watches it."""
 
 from playwright.sync_api import expect
+from tests.ui.course_export import export
 from tests.ui.exported_site import browser_page
-from tests.ui.test_exported_course import export
-from tests.ui.test_lesson_legibility import PROJECTOR, problems_of
-from tests.ui.test_lesson_views import advance, pytestmark, rendered  # noqa: F401
+from tests.ui.lesson_legibility import PROJECTOR, problems_of
+from tests.ui.lesson_page import advance, pytestmark, rendered  # noqa: F401
 
 
 def predict_and_watch(page, choice):

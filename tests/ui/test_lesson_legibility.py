@@ -5,13 +5,12 @@ A reload changes nothing at any step.
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.legibility import illegible, lesson_problems
-from tests.ui.test_lesson_views import advance, open_lesson, pytestmark, rendered  # noqa: F401
+from tests.ui.lesson_legibility import PROJECTOR, problems_of
+from tests.ui.lesson_page import advance, open_lesson, pytestmark, rendered  # noqa: F401
 
 from fencepost.scenario.library import known_scenarios
 
 LESSONS = [known.name for known in known_scenarios() if known.is_lesson]
-PROJECTOR = {"width": 1280, "height": 720}
 ONE_FOR_EACH_VIEW = {
     "overview": "why-replicas",
     "cluster": "leaders-do-not-come-home",
@@ -23,21 +22,6 @@ ONE_FOR_EACH_VIEW = {
     "metrics": "latency-of-the-slowest",
     "records": "topics-and-offsets",
 }
-
-WRONG_SIZES = """() => {
-  const sizeOf = (element) => parseFloat(getComputedStyle(element).fontSize) * (element.getScreenCTM?.().a ?? 1);
-  const hasText = (element) => [...element.childNodes].some((node) => node instanceof Text && node.data.trim());
-  const point = document.querySelector(".point") ?? document.querySelector("#headline");
-  return [...document.querySelectorAll(":is(main, aside, footer) :not(title)")]
-    .filter((element) => hasText(element) && element.checkVisibility() && !point.contains(element))
-    .filter((element) => sizeOf(element) < 11.95 || sizeOf(element) >= sizeOf(point))
-    .map((element) => `${element.textContent} / ${sizeOf(element).toFixed(1)} px`);
-}"""
-
-CLIPPED = """() => [...document.querySelectorAll("main :is(text, p, li, td), .point")].flatMap((element) => {
-  const excess = element.getBoundingClientRect().bottom - element.closest("main, .text").getBoundingClientRect().bottom;
-  return excess > 2 ? [`${element.textContent} / ${Math.round(excess)} px too low`] : [];
-})"""
 
 
 SHOWN = (
@@ -66,13 +50,6 @@ def changed_by_reload(page):
     rendered(page)
     rendered(page)
     return [f"{old} / reloaded: {new}" for old, new in zip(before, page.evaluate(SHOWN), strict=True) if old != new]
-
-
-def problems_of(page):
-    """The last step shows all controls and figures, so it may scroll."""
-    is_guided = page.locator("#next").count() > 0
-    problems = illegible(page) + lesson_problems(page) + page.evaluate(WRONG_SIZES)
-    return problems + (page.evaluate(CLIPPED) if is_guided else [])
 
 
 @pytest.mark.extended

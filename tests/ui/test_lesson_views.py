@@ -4,50 +4,12 @@ import re
 
 import pytest
 from playwright.sync_api import expect
-from tests.ui.exported_site import CHROMIUM
 from tests.ui.legibility import illegible, lesson_problems
-
-pytestmark = [
-    pytest.mark.live,
-    pytest.mark.thorough,
-    pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
-]
+from tests.ui.lesson_page import advance, run_change
+from tests.ui.lesson_page import open_lesson as open_lesson  # noqa: PLC0414 - for pytest
+from tests.ui.lesson_page import pytestmark as pytestmark  # noqa: PLC0414 - for pytest
 
 LAPTOP = {"width": 1280, "height": 800}
-
-
-@pytest.fixture
-def open_lesson(page, url):
-    """A function that opens a lesson at one of its moments, which are numbered from 1."""
-    page.set_viewport_size({"width": 1366, "height": 768})
-    page.emulate_media(reduced_motion="reduce")
-
-    def open_at(name, moment):
-        page.goto(f"{url}&scenario={name}&predict=1")
-        page.wait_for_function("() => globalThis.session?.player.isComplete")
-        page.locator("button.choice").first.click()
-        advance(page, moment)
-        return page
-
-    return open_at
-
-
-def rendered(page):
-    page.evaluate("() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
-
-
-def advance(page, steps=1):
-    for _ in range(steps):
-        page.locator("#next").click()
-        rendered(page)
-
-
-def run_change(page):
-    while "change" not in page.locator("#next").inner_text():
-        advance(page)
-    advance(page)
-    page.wait_for_selector("#figures")
-    rendered(page)
 
 
 def labels(page):

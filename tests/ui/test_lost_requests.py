@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page, Route, expect
+from tests.ui.experiment_samples import OWN
 from tests.ui.exported_site import CHROMIUM, launched_browser, new_page
 from tests.ui.live_cluster import running_cluster
-from tests.ui.test_experiment_jobs import OWN
 
 pytestmark = [
     pytest.mark.live,

@@ -8,7 +8,6 @@ import re
 import shutil
 import subprocess
 from base64 import b64encode
-from collections.abc import Iterator
 from hashlib import sha256
 from pathlib import Path
 from time import mktime
@@ -17,6 +16,8 @@ from urllib.parse import urlencode
 
 import pytest
 from starlette.testclient import TestClient
+from tests.ui.page_client import PORT, TOKEN, steps_of, watched
+from tests.ui.page_client import client as client  # noqa: PLC0414 - for pytest
 
 from fencepost import __version__
 from fencepost.course.answers import editable_parts
@@ -29,9 +30,7 @@ from fencepost.ui.live.recordings import Recording
 from fencepost.ui.runs.plans import document_of
 from fencepost.ui.runs.sources import Source
 from fencepost.ui.web import cluster_start
-from fencepost.ui.web.server import make_app
 
-PORT, TOKEN = 8123, "a-token"
 SHORT = """
 lab: v1
 name: short
@@ -44,26 +43,10 @@ expect: [{id: durable, finally: no-lost-acks}]
 
 
 @pytest.fixture(scope="module")
-def client() -> Iterator[TestClient]:
-    with TestClient(make_app(PORT, TOKEN), base_url=f"http://127.0.0.1:{PORT}") as started:
-        yield started
-
-
-@pytest.fixture(scope="module")
 def scenario(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("scenarios") / "short.yaml"
     path.write_text(SHORT)
     return path
-
-
-def watched(client: TestClient, **source: str) -> list[dict[str, Any]]:
-    answer = client.get("/api/watch", params={"token": TOKEN, **source})
-    assert answer.status_code == 200, answer.text
-    return [json.loads(line.removeprefix("data: ")) for line in answer.text.splitlines() if line.startswith("data: ")]
-
-
-def steps_of(messages: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    return [step for message in messages for step in message.get("steps", ())]
 
 
 @pytest.mark.thorough

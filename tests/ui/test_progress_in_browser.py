@@ -6,22 +6,13 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 from tests.course.assignments.assignment_answers import CORRECT, source_of
-from tests.ui.exported_site import CHROMIUM
+from tests.ui.progress_page import pytestmark as pytestmark  # noqa: PLC0414 - for pytest
+from tests.ui.progress_page import reset as reset  # noqa: PLC0414 - for pytest
+from tests.ui.progress_page import wait_until_saved
 from tests.ui.ui_server import served
 
 from fencepost.course.progress import Progress, load_progress, save_answer
 from fencepost.course.submissions import own_submission
-
-pytestmark = [
-    pytest.mark.thorough,
-    pytest.mark.live,
-    pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH"),
-]
-
-
-@pytest.fixture(autouse=True)
-def reset(home):
-    (home / "learned.json").unlink(missing_ok=True)
 
 
 def type_code(page, source):
@@ -29,10 +20,6 @@ def type_code(page, source):
     page.keyboard.press("ControlOrMeta+a")
     page.keyboard.insert_text(source)
     expect(page.locator(".cm-content")).to_contain_text(source.strip().splitlines()[-1].strip())
-
-
-def wait_until_saved(page):
-    page.wait_for_function("() => !Object.keys(localStorage).some((key) => key.startsWith('fencepost-unsent'))")
 
 
 def export(page):

@@ -6,7 +6,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from tests.ui.test_page_server import client, steps_of, watched  # noqa: F401  # `client` is a fixture
+from tests.ui.page_client import client, steps_of, watched  # noqa: F401  # `client` is a fixture
 
 from fencepost.analysis.report.remarks import Remark
 from fencepost.analysis.report.result import RESULT_FIELDS

@@ -5,8 +5,8 @@ import csv
 import pytest
 from playwright.sync_api import expect
 from tests.ui.exported_site import CHROMIUM
-from tests.ui.test_incident_page import INCIDENT
-from tests.ui.test_page_in_browser import click, download
+from tests.ui.incident_sample import INCIDENT
+from tests.ui.run_page import click, download
 
 pytestmark = [
     pytest.mark.live,

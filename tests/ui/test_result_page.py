@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 from tests.cli.in_process import run_in_process
 from tests.ui.exported_site import CHROMIUM, browser_page
-from tests.ui.test_page_in_browser import AXE, click
+from tests.ui.run_page import AXE, click
 from tests.ui.ui_server import served
 
 from fencepost.analysis.report.player import asset

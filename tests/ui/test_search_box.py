@@ -2,8 +2,8 @@
 
 import pytest
 from playwright.sync_api import expect
+from tests.ui.course_export import export
 from tests.ui.exported_site import CHROMIUM
-from tests.ui.test_exported_course import export
 
 pytestmark = [
     pytest.mark.live,

@@ -6,7 +6,7 @@ from playwright.sync_api import expect
 from tests.analysis.sequence.runs import CALM
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.live_cluster import running_cluster
-from tests.ui.test_page_in_browser import click
+from tests.ui.run_page import click
 
 pytestmark = [
     pytest.mark.live,

@@ -12,9 +12,9 @@ from urllib.parse import urlencode
 import pytest
 from playwright.sync_api import expect
 from tests.ui.experiment_page import Experimenter
+from tests.ui.experiment_samples import csv_of_command
 from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, run_job, served
 from tests.ui.small_failures import SMALL_FAILURES
-from tests.ui.test_experiment_jobs import csv_of_command
 
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.library import known_scenario

@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 from confluent_kafka import Consumer, Producer
-from tests.ui.test_http_api import api, client, environment  # noqa: F401
+from tests.ui.http_api import api, client, environment  # noqa: F401
 
 import fencepost
 

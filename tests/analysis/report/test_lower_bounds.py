@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from tests.analysis.report.unfinished_runs import PAUSED_LEADER
 from tests.pinned.agreement import assert_outputs_agree
 
 import fencepost
@@ -17,19 +18,6 @@ from fencepost.scenario.library import known_scenario
 from fencepost.scenario.why.comparison import Baseline
 from fencepost.ui.experiment.faults import new_step
 
-PAUSED_LEADER = """
-lab: v2
-name: paused-leader
-duration: 3s
-cluster:
-  controllers: 1
-  config: {broker.session.timeout.ms: 3000, broker.heartbeat.interval.ms: 500}
-  topics: {orders: {replication-factor: 3, config: {min.insync.replicas: 2}}}
-clients:
-  p1: {produce: orders, rate: 2/s, config: {request.timeout.ms: 4000}}
-steps:
-  - {id: freeze, at: 1s, pause: leader(orders-0)}
-"""
 WAIT = Figure("wait")
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import signal
 import subprocess
 import sys
@@ -14,6 +13,7 @@ from pathlib import Path
 import pytest
 from distributed import Client
 from tests.cli.command_line import read_line
+from tests.scenario.explore.dask_workers import PATHS, dask
 
 from fencepost import LabError
 from fencepost.runtime.worker import Worker
@@ -26,7 +26,6 @@ from fencepost.scenario.sweep.runs import simulate
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 COMMAND = (sys.executable, "-c", "from fencepost.cli import main; main()", "explore")
-PATHS = {**os.environ, "PYTHONPATH": str(Path(__file__).resolve().parents[3] / "cluster")}
 TINY = """
 lab: v1
 name: tiny
@@ -34,14 +33,6 @@ duration: 4s
 cluster: {controllers: 1, profile: fast, topics: {orders: {partitions: 1, replication-factor: 3}}}
 clients: {p1: {produce: orders, rate: 10/s}}
 """
-
-
-def dask(stack: ExitStack, *arguments: str) -> subprocess.Popen[str]:
-    process = stack.enter_context(
-        subprocess.Popen([sys.executable, "-m", *arguments], env=PATHS, stderr=subprocess.PIPE, text=True)
-    )
-    stack.callback(process.kill)
-    return process
 
 
 @pytest.fixture(scope="module")

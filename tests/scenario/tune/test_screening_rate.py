@@ -3,7 +3,7 @@
 import pytest
 
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.tune.trials import Case, Run, simulate
+from fencepost.scenario.tune.trials import Case, RunSpec, simulate
 from fencepost.scenario.why.screening import lower_load
 
 DOCUMENT = read_document("""
@@ -37,5 +37,5 @@ def test_screened_run_has_the_lower_rate_even_if_its_variant_sets_one(variant, a
         "expect": [{"id": "many", "finally": "acked(shop) > 100"}],
         "variants": {"faster": {"patch": patch}},
     }
-    trial = simulate(document, (), Run((), Case(variant, 1, is_screened=True)))
+    trial = simulate(document, (), RunSpec((), Case(variant, 1, is_screened=True)))
     assert trial.checks[0].margin.figure == pytest.approx(acked, abs=1)

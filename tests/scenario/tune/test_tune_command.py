@@ -5,6 +5,7 @@ import re
 
 import pytest
 import typer
+from tests.scenario.tune.linger_scenario import LINGER
 from typer.testing import CliRunner
 
 import fencepost
@@ -19,22 +20,14 @@ from fencepost.scenario.tune import problem as problem_module
 from fencepost.scenario.tune import trials
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.settings import CURE
-from fencepost.scenario.tune.trials import Case, Checked, Run, Trial
+from fencepost.scenario.tune.trials import Case, Checked, RunSpec, TuneTrial
 
 EXAMPLE = known_scenario("zone-loss-and-pause").path.read_text()
-LINGER = """
-lab: v2
-name: linger
-duration: 2s
-cluster: {brokers: 1, controllers: 1, topics: {orders: {replication-factor: 1}}}
-clients: {shop: {produce: orders, rate: 2/s, config: {linger.ms: 900}}}
-expect: [{id: quick, finally: delay(shop) < 300ms}]
-"""
 
 
 def proposed(*configs, harms=("wait",), overrides=()):
     problem = Problem(read_document(EXAMPLE), overrides=overrides)
-    trial = Trial(Run((), Case("zone", 1)), (Checked("check", passes=False, harms=harms),), configs, configs)
+    trial = TuneTrial(RunSpec((), Case("zone", 1)), (Checked("check", passes=False, harms=harms),), configs, configs)
     return [tuple(move.setting.assignments(move.value)) for move in problem.moves(trial)]
 
 
@@ -77,7 +70,7 @@ def test_group_gets_no_idle_member_for_a_fault_to_hit():
     clients: {worker: {consume: orders, group: billing, instances: 2, work: 50ms}}
     steps: [{at: 5s, kill: worker-2}]
     """
-    trial = Trial(Run((), Case(None, 1)), (Checked("check", passes=False, harms=("wait",)),))
+    trial = TuneTrial(RunSpec((), Case(None, 1)), (Checked("check", passes=False, harms=("wait",)),))
     moves = [tuple(move.setting.assignments(move.value)) for move in Problem(read_document(text)).moves(trial)]
     assert max(int(move[0].partition("=")[2]) for move in moves if "instances=" in move[0]) == 4
 
@@ -134,7 +127,7 @@ def formulas(command, monkeypatch):
             }
             if session_ms <= unknown_up_to_ms:
                 checks["pause"] += (Checked("caught-up", passes=False, is_unknown=True),)
-            return Trial(run, checks[run.case.variant], account=("Why a record waited",))
+            return TuneTrial(run, checks[run.case.variant], account=("Why a record waited",))
 
         monkeypatch.setattr(problem_module, "simulate", simulate)
         done = command(text, *options)
@@ -223,7 +216,9 @@ def test_scenario_that_holds_gets_its_margins(command):
 
 def suggested(client, config):
     problem = Problem(read_document(LINGER), overrides=(f"clients/shop={{produce: orders, {client}}}",))
-    trial = Trial(Run((), Case(None, 1)), (Checked("sent", passes=False, harms=("failed",)),), (config,), (config,))
+    trial = TuneTrial(
+        RunSpec((), Case(None, 1)), (Checked("sent", passes=False, harms=("failed",)),), (config,), (config,)
+    )
     return [tuple(move.setting.assignments(move.value)) for move in problem.moves(trial)]
 
 
@@ -244,7 +239,7 @@ def test_setting_that_an_account_names_is_tried_from_zero(library, name, value):
 def test_varied_value_shows_its_companion_and_so_does_the_edge_of_its_window(command, monkeypatch):
     def simulate(document, overrides, run):
         session_ms = int(dict(each.split("=") for each in run.assignments).get("broker.session.timeout.ms", 9000))
-        return Trial(run, (Checked("quick", session_ms < 3500, Margin(session_ms / 1000, 3.5, "s")),))
+        return TuneTrial(run, (Checked("quick", session_ms < 3500, Margin(session_ms / 1000, 3.5, "s")),))
 
     monkeypatch.setattr(problem_module, "simulate", simulate)
     answer = json.loads(command(LINGER, "--vary=broker.session.timeout.ms=1000..9000", "--json").stdout)
@@ -254,7 +249,7 @@ def test_varied_value_shows_its_companion_and_so_does_the_edge_of_its_window(com
 
 
 def test_settings_that_are_legal_only_apart_are_rejected_without_a_run():
-    run = Run(("broker.session.timeout.ms=5000", "broker.heartbeat.interval.ms=3000"), Case(None, 1))
+    run = RunSpec(("broker.session.timeout.ms=5000", "broker.heartbeat.interval.ms=3000"), Case(None, 1))
     assert [check.id for check in trials.simulate(read_document(LINGER), (), run).failures] == [trials.REJECTED]
 
 
@@ -284,7 +279,7 @@ def test_time_limit_ends_the_search_as_inconclusive(formulas):
 
 def test_progress_names_each_stage_and_an_unmoved_check_before_the_end(command, monkeypatch):
     failed = (Checked("quick", passes=False),)
-    monkeypatch.setattr(problem_module, "simulate", lambda *call: Trial(call[-1], failed, account=("Why",)))
+    monkeypatch.setattr(problem_module, "simulate", lambda *call: TuneTrial(call[-1], failed, account=("Why",)))
     lines = command(LINGER, "--vary=linger.ms=1,100", "--vary=acks=1,all").stderr.splitlines()
     assert lines[-4:] == [
         "trying settings",
@@ -298,7 +293,7 @@ def test_progress_names_each_stage_and_an_unmoved_check_before_the_end(command, 
 def test_standard_failures_have_one_row_for_each_check(command, monkeypatch):
     def simulate(document, overrides, run):
         wait_s = 0.2 if run.case.variant == "broker-restart" else 0.1
-        return Trial(run, (Checked("quick", True, Margin(wait_s, 0.3, "s")),))
+        return TuneTrial(run, (Checked("quick", True, Margin(wait_s, 0.3, "s")),))
 
     monkeypatch.setattr(problem_module, "simulate", simulate)
     output = " ".join(command(LINGER + "failures: [broker-pause, broker-restart]\n").stdout.split())
@@ -312,7 +307,7 @@ def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():
     idle = "steps=[{at: 1s, blackhole: clients -> brokers, idle: 20s}]"
     timeout = Config("request.timeout.ms", "30000", "shop")
     failed = (Checked("quick", passes=False, harms=("wait",)),)
-    trial = Trial(Run((), Case(None, 1)), failed, (timeout,), (timeout,), needed_shares=((timeout, 0.5),))
+    trial = TuneTrial(RunSpec((), Case(None, 1)), failed, (timeout,), (timeout,), needed_shares=((timeout, 0.5),))
     moves = sorted(Problem(read_document(LINGER), overrides=(idle,)).moves(trial), key=lambda move: move.rank)
     first = [next(move.setting.assignments(move.value)) for move in moves[:2]]
     assert first == ["shop/connections.max.idle.ms=10000", "shop/request.timeout.ms=15000"]
@@ -332,7 +327,7 @@ def test_confirmation_includes_the_standard_failures_that_only_its_settings_have
     def simulate(document, overrides, run):
         variant = run.case.variant or ""
         is_offline = bool(variant) and "replication-factor=3" not in run.assignments
-        return Trial(run, (Checked("kept", "lagging" not in variant), Checked("quick", not is_offline)))
+        return TuneTrial(run, (Checked("kept", "lagging" not in variant), Checked("quick", not is_offline)))
 
     monkeypatch.setattr(problem_module, "simulate", simulate)
     text = """
@@ -359,6 +354,6 @@ def test_confirmation_includes_the_standard_failures_that_only_its_settings_have
 def test_shortened_delivery_timeout_is_restored_before_the_brokers_change(library, name, value, cures):
     text = LINGER.replace("config: {linger.ms: 900}", f"library: {library}, config: {{{name}: {value}}}")
     configs = Config("broker.session.timeout.ms", "9000"), Config(name, str(value), "shop")
-    trial = Trial(Run((), Case(None, 1)), (Checked("sent", passes=False, harms=("failed",)),), configs, configs)
+    trial = TuneTrial(RunSpec((), Case(None, 1)), (Checked("sent", passes=False, harms=("failed",)),), configs, configs)
     moves = Problem(read_document(text)).moves(trial)
     assert [next(move.setting.assignments(move.value)) for move in moves if move.rank == CURE] == cures

@@ -7,8 +7,8 @@ from contextlib import ExitStack
 
 import pytest
 from distributed import Client
-from tests.scenario.explore.test_explore_on_workers import dask
-from tests.scenario.tune.test_tune_command import LINGER
+from tests.scenario.explore.dask_workers import dask
+from tests.scenario.tune.linger_scenario import LINGER
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 

@@ -11,7 +11,7 @@ from fencepost.scenario.sweep.ranges import parse_range
 from fencepost.scenario.tune.probing import CheckName
 from fencepost.scenario.tune.search import next_step
 from fencepost.scenario.tune.settings import FURTHER, LEAST, Choice, Move, Number, assignments_of
-from fencepost.scenario.tune.trials import REJECTED, Checked, Trial
+from fencepost.scenario.tune.trials import REJECTED, Checked, TuneTrial
 
 
 def number(name, own, span):
@@ -63,7 +63,7 @@ class Model:
             self.steps.append(step)
             for run in order(step.runs):
                 assert run not in self.trials
-                self.trials[run] = Trial(run, self.checks(*run))
+                self.trials[run] = TuneTrial(run, self.checks(*run))
         return step.finding
 
 

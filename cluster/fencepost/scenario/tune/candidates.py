@@ -22,7 +22,7 @@ from fencepost.scenario.language.setting_values import stated_value
 from fencepost.scenario.sweep.ranges import ValueRange, parse_range
 from fencepost.scenario.sweep.variations import Variation, value_text
 from fencepost.scenario.tune.settings import CURE, FURTHER, LEAST, MAIN, STRUCTURAL, Assignments, Choice, Move, Number
-from fencepost.scenario.tune.trials import Trial
+from fencepost.scenario.tune.trials import TuneTrial
 from fencepost.scenario.why.changes import Path
 from fencepost.scenario.why.guarantees import delays_discovery, weakened
 from fencepost.scenario.why.remedies import Remedy, remedies
@@ -86,7 +86,7 @@ class Candidates:
         inner = _inner_values(span, span.low, span.high, depth=3)
         return [Move(number, span.low), Move(number, span.high), *(Move(number, value, FURTHER) for value in inner)]
 
-    def suggested(self, plan: Plan, trial: Trial) -> Iterator[Move]:
+    def suggested(self, plan: Plan, trial: TuneTrial) -> Iterator[Move]:
         """Yield the moves that a failed run of a plan suggests, without those that weaken a guarantee."""
         harms = {harm for check in trial.failures for harm in check.harms}
         of_records = harms.difference(_WAITS)
@@ -136,7 +136,7 @@ class Candidates:
                 if rank == CURE and (number := self._numbers[paths]):
                     yield Move(number, number.nearest(Decimal(value)), CURE)
 
-    def _of_shortened_delivery(self, plan: Plan, trial: Trial) -> Iterator[Move]:
+    def _of_shortened_delivery(self, plan: Plan, trial: TuneTrial) -> Iterator[Move]:
         """Let a send outlast a failover, which is safer than to hurry every failover of the cluster."""
         for config in trial.main_configs:
             paths = _paths_of(plan, config)

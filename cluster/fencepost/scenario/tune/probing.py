@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import NamedTuple, TypeAlias, TypeVar
 
 from fencepost.scenario.tune.settings import Configuration, Number, assignments_of, changed
-from fencepost.scenario.tune.trials import Case, Run, Trial
+from fencepost.scenario.tune.trials import Case, RunSpec, TuneTrial
 
 EARLY_SEEDS = 8
 """Settings that fail usually do so on one of this many seeds, so these run before the others."""
@@ -19,7 +19,7 @@ EARLY_SEEDS = 8
 _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")
 
-Trials: TypeAlias = Mapping[Run, Trial]
+Trials: TypeAlias = Mapping[RunSpec, TuneTrial]
 
 
 class CheckName(NamedTuple):
@@ -44,7 +44,7 @@ class Edge(NamedTuple):
 class MissingTrialsError(Exception):
     """The search continues when it has the trials of `runs`."""
 
-    def __init__(self, runs: Iterable[Run]) -> None:
+    def __init__(self, runs: Iterable[RunSpec]) -> None:
         self.runs = list(dict.fromkeys(runs))
 
 
@@ -66,7 +66,7 @@ def siblings_of(case: Case, seeds: Iterable[int]) -> list[Case]:
     return [case._replace(seed=seed) for seed in seeds]
 
 
-def penalties_of(trials: Iterable[Trial]) -> Penalties:
+def penalties_of(trials: Iterable[TuneTrial]) -> Penalties:
     """Return the checks that fail in some trials."""
     penalties: dict[CheckName, float] = {}
     for trial in trials:
@@ -82,15 +82,15 @@ class Probe:
     def __init__(self, trials: Trials) -> None:
         self._trials = trials
 
-    def trials(self, configuration: Configuration, cases: Iterable[Case]) -> list[Trial]:
+    def trials(self, configuration: Configuration, cases: Iterable[Case]) -> list[TuneTrial]:
         """Return a configuration's trial in each case."""
         assignments = assignments_of(configuration)
-        runs = [Run(assignments, case) for case in cases]
+        runs = [RunSpec(assignments, case) for case in cases]
         if missing := [run for run in runs if run not in self._trials]:
             raise MissingTrialsError(missing)
         return [self._trials[run] for run in runs]
 
-    def failed(self, configuration: Configuration, cases: Iterable[Case]) -> list[Trial]:
+    def failed(self, configuration: Configuration, cases: Iterable[Case]) -> list[TuneTrial]:
         """Return the trials that fail, the worst first."""
         failed = [trial for trial in self.trials(configuration, cases) if trial.failures]
         return sorted(failed, key=lambda trial: -max(check.penalty for check in trial.failures))
@@ -116,7 +116,7 @@ class Axis(NamedTuple):
         """Return the configuration with a value."""
         return changed(self.configuration, self.setting, value)
 
-    def failed(self, value: Decimal, cases: Iterable[Case]) -> list[Trial]:
+    def failed(self, value: Decimal, cases: Iterable[Case]) -> list[TuneTrial]:
         """Return the trials that fail at a value, the worst first."""
         return self.probe.failed(self.at(value), cases)
 

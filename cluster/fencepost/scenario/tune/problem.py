@@ -21,7 +21,7 @@ from fencepost.scenario.tune.candidates import Candidates
 from fencepost.scenario.tune.probing import Trials
 from fencepost.scenario.tune.search import Step, next_step
 from fencepost.scenario.tune.settings import STRUCTURAL, Assignments, Move, Number, key_of
-from fencepost.scenario.tune.trials import Run, Trial, simulate
+from fencepost.scenario.tune.trials import RunSpec, TuneTrial, simulate
 from fencepost.scenario.why.roles import missed_roles
 from fencepost.scenario.why.screening import lower_load
 
@@ -70,7 +70,7 @@ class Problem:
         self._check_variations()
         keys = {key_of(variation.name) for variation in variations}
         self._stated_moves = [move for variation in variations for move in self._candidates.stated(variation, keys)]
-        self._suggested_moves: dict[Run, list[Move]] = {}
+        self._suggested_moves: dict[RunSpec, list[Move]] = {}
 
     def plans_with(self, assignments: Assignments) -> Sequence[Plan]:
         """Return the plan as written, and those of its own variants. Raises ScenarioError.
@@ -90,7 +90,7 @@ class Problem:
             case.name: case.kind for case in standard_failures(self.document, (*self.overrides, *assignments)).cases
         }
 
-    def _lacks_case(self, run: Run) -> bool:
+    def _lacks_case(self, run: RunSpec) -> bool:
         """Whether a run is of a standard failure that only other settings have."""
         try:
             return run.case.variant not in self.variants and run.case.variant not in self._failures_with(
@@ -99,7 +99,7 @@ class Problem:
         except ScenarioError:  # its trial reports the rejection
             return False
 
-    def moves(self, trial: Trial) -> list[Move]:
+    def moves(self, trial: TuneTrial) -> list[Move]:
         """Return the moves that may help a run that failed."""
         if self.variations:
             return self._stated_moves
@@ -108,7 +108,7 @@ class Problem:
             self._suggested_moves[trial.run] = list(self._candidates.suggested(plan, trial))
         return self._suggested_moves[trial.run]
 
-    def dodges_fault(self, move: Move, before: Trial, after: Trial) -> bool:
+    def dodges_fault(self, move: Move, before: TuneTrial, after: TuneTrial) -> bool:
         """Whether a remedy took the role that a step had hit away from the step's target."""
         setting = move.setting
         suggests_members = isinstance(setting, Number) and setting.key == "instances" and not setting.is_stated
@@ -117,13 +117,13 @@ class Problem:
 
     def solve(self, pool: Pool) -> Iterator[tuple[Step, Trials]]:
         """Yield the current step with the trials so far, before and after each run. The last step has no runs."""
-        trials: dict[Run, Trial] = {}
+        trials: dict[RunSpec, TuneTrial] = {}
         while True:
             step = next_step(self, trials)
             yield step, trials
             if not step.runs:
                 return
-            trials |= {run: Trial(run, ()) for run in step.runs if self._lacks_case(run)}
+            trials |= {run: TuneTrial(run, ()) for run in step.runs if self._lacks_case(run)}
             calls = [(self.document, self.overrides, run) for run in step.runs if run not in trials]
             for trial in pool.map_unordered(simulate, calls):
                 trials[trial.run] = trial

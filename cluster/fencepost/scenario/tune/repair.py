@@ -18,7 +18,7 @@ from typing import NamedTuple, Protocol
 
 from fencepost.scenario.tune.probing import Axis, CheckName, Penalties, Probe, in_parallel, penalties_of
 from fencepost.scenario.tune.settings import LEAST, MAIN, Configuration, Move, Number, Setting, changed
-from fencepost.scenario.tune.trials import UNUSABLE, Case, Trial
+from fencepost.scenario.tune.trials import UNUSABLE, Case, TuneTrial
 
 _GAIN_SHARE_MIN = 0.1
 """A move helps if it closes this share of the distance between a figure and its limit."""
@@ -30,10 +30,10 @@ _PAIRS_MAX = 30
 class Advisor(Protocol):
     """The source of moves."""
 
-    def moves(self, trial: Trial) -> Iterable[Move]:
+    def moves(self, trial: TuneTrial) -> Iterable[Move]:
         """Return the moves that may help a run that failed."""
 
-    def dodges_fault(self, move: Move, before: Trial, after: Trial) -> bool:
+    def dodges_fault(self, move: Move, before: TuneTrial, after: TuneTrial) -> bool:
         """Whether a move only spared the run its fault."""
 
 
@@ -44,7 +44,7 @@ class Trade(NamedTuple):
     configuration: Configuration
 
 
-class Reason(NamedTuple):
+class Purpose(NamedTuple):
     """The move that last changed a setting, and the case that it helped."""
 
     move: Move
@@ -64,7 +64,7 @@ class _Descent(NamedTuple):
 
     configuration: Configuration
     blocked: Sequence[Move] = ()
-    stuck: Trial | None = None
+    stuck: TuneTrial | None = None
 
 
 class Repair:
@@ -75,7 +75,7 @@ class Repair:
     ) -> None:
         self._advisor, self._probe, self._cases, self._on_progress = advisor, probe, cases, on_progress
         self._earlier_moves: dict[Case, list[Move]] = {case: [] for case in cases}
-        self.reasons: dict[Setting, Reason] = {}
+        self.reasons: dict[Setting, Purpose] = {}
         """Only for the settings that helped by themselves."""
 
     def repaired(self, configuration: Configuration) -> Repaired:
@@ -100,14 +100,14 @@ class Repair:
     def _penalties(self, configuration: Configuration) -> Penalties:
         return self._probe.penalties(configuration, self._cases)
 
-    def _failed(self, configuration: Configuration) -> list[Trial]:
+    def _failed(self, configuration: Configuration) -> list[TuneTrial]:
         """Return the worst trial of each variant that fails."""
-        worst: dict[str | None, Trial] = {}
+        worst: dict[str | None, TuneTrial] = {}
         for trial in self._probe.failed(configuration, self._cases):
             worst.setdefault(trial.run.case.variant, trial)
         return list(worst.values())
 
-    def _moves(self, configuration: Configuration, trial: Trial, fixed: Setting | None = None) -> list[Move]:
+    def _moves(self, configuration: Configuration, trial: TuneTrial, fixed: Setting | None = None) -> list[Move]:
         """Return a trial's moves. A setting stays a candidate after its part of a wait has become small."""
         earlier = self._earlier_moves[trial.run.case]
         moves = list(dict.fromkeys([*earlier, *self._advisor.moves(trial)]))
@@ -151,7 +151,7 @@ class Repair:
                 blocked.setdefault(move.setting, move)
         return _Descent(configuration, list(blocked.values()))
 
-    def _moved(self, configuration: Configuration, suggested: Iterable[tuple[Move, Trial]]) -> _Descent:
+    def _moved(self, configuration: Configuration, suggested: Iterable[tuple[Move, TuneTrial]]) -> _Descent:
         """Make the moves of the lowest rank that helps, the best first. Each is tried where it was suggested."""
         moved = configuration
         blocked: dict[Setting, Move] = {}
@@ -164,14 +164,14 @@ class Repair:
                     continue
                 further = self._without_breaking(moved, move)
                 if _helps(self._penalties(moved), self._penalties(further)):
-                    moved, self.reasons[move.setting] = further, Reason(move, trial.run.case)
+                    moved, self.reasons[move.setting] = further, Purpose(move, trial.run.case)
                 else:
                     blocked.setdefault(move.setting, move)
             if moved is not configuration:
                 break
         return _Descent(moved, list(blocked.values()))
 
-    def _gain(self, configuration: Configuration, moves: Sequence[Move], trial: Trial) -> float:
+    def _gain(self, configuration: Configuration, moves: Sequence[Move], trial: TuneTrial) -> float:
         """Return what some moves gain for the checks that fail in a trial, or 0 unless they help."""
         for move in moves:
             configuration = changed(configuration, move.setting, move.value)
@@ -203,7 +203,7 @@ class Repair:
             tried.append(move)
             configuration = self._without_breaking(configuration, move)
 
-    def _paired(self, configuration: Configuration, trial: Trial) -> Configuration | None:
+    def _paired(self, configuration: Configuration, trial: TuneTrial) -> Configuration | None:
         pairs = self._pairs(configuration, trial)[:_PAIRS_MAX]
         gains = in_parallel(lambda pair: self._gain(configuration, pair, trial), pairs)
         for pair in (pair for pair, gain in zip(pairs, gains, strict=True) if gain):
@@ -213,7 +213,7 @@ class Repair:
                     return paired
         return None
 
-    def _pairs(self, configuration: Configuration, trial: Trial) -> list[tuple[Move, Move]]:
+    def _pairs(self, configuration: Configuration, trial: TuneTrial) -> list[tuple[Move, Move]]:
         """Return pairs of moves by rank. After one move, an account may name a setting that no earlier one did."""
         known = sorted(self._moves(configuration, trial), key=attrgetter("rank"))
         moves = list(filter(_is_extreme, known))

@@ -24,7 +24,7 @@ from fencepost.scenario.tune.settings import (
     changed,
     companions_in,
 )
-from fencepost.scenario.tune.trials import CRASHED, Checked, Trial
+from fencepost.scenario.tune.trials import CRASHED, Checked, TuneTrial
 from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
 from fencepost.scenario.why.guarantees import weakened
 from fencepost.scenario.why.setting_table import trade_off_of_value
@@ -221,7 +221,7 @@ def _anchors(problem: Problem) -> Iterator[Anchor]:
             yield anchor
 
 
-def _trials_with(configuration: Configuration, trials: Trials) -> list[Trial]:
+def _trials_with(configuration: Configuration, trials: Trials) -> list[TuneTrial]:
     """Return a configuration's trials by seed. Those at a lower load count only in a variant that has no others."""
     assignments = assignments_of(configuration)
     own = [trial for run, trial in trials.items() if run.assignments == assignments]
@@ -230,7 +230,7 @@ def _trials_with(configuration: Configuration, trials: Trials) -> list[Trial]:
     return sorted(kept, key=lambda trial: (trial.run.case.seed, trial.run.case.variant or ""))
 
 
-def _measured(name: CheckName, trials: Iterable[Trial]) -> Measured | None:
+def _measured(name: CheckName, trials: Iterable[TuneTrial]) -> Measured | None:
     def badness(check: Checked) -> tuple[bool, float]:
         return not check.passes, check.margin.excess if check.margin else float("-inf")
 

@@ -21,7 +21,7 @@ from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
 from fencepost.scenario.tune.probing import EARLY_SEEDS, CheckName, MissingTrialsError, Probe, Trials, in_parallel
 from fencepost.scenario.tune.repair import Advisor, Repair, Repaired, Trade
 from fencepost.scenario.tune.settings import Assignments, Configuration, Number, assignments_of, changed
-from fencepost.scenario.tune.trials import Case, Run, Trial
+from fencepost.scenario.tune.trials import Case, RunSpec, TuneTrial
 from fencepost.scenario.tune.windows import Conflict, Side, Windows, conflict_of
 
 BRIEF_SEEDS = 3
@@ -64,7 +64,7 @@ class Finding:
 class Step(NamedTuple):
     """The runs that come next. The search is over if there are none."""
 
-    runs: Sequence[Run]
+    runs: Sequence[RunSpec]
     stage: str
     finding: Finding
 
@@ -139,7 +139,7 @@ class _Search:
             self._cases.append(case if trial.failures else case._replace(is_screened=False))
         return bool(failed)
 
-    def _distinct(self, failed: Iterable[Trial]) -> list[Case]:
+    def _distinct(self, failed: Iterable[TuneTrial]) -> list[Case]:
         """Return each variant's first case. One standard failure stands for all with its check and its main cause."""
         first: dict[object, Case] = {}
         for trial in failed:
@@ -235,7 +235,7 @@ def _cases_of(variants: Collection[str | None], seeds: Sequence[int]) -> list[Ca
     return [Case(variant, seed) for seed in seeds for variant in variants]
 
 
-def _is_alike(screened: Trial, full: Trial) -> bool:
+def _is_alike(screened: TuneTrial, full: TuneTrial) -> bool:
     if [(check.id, check.passes) for check in screened.checks] != [(check.id, check.passes) for check in full.checks]:
         return False
     return all(

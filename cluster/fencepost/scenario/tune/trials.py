@@ -47,7 +47,7 @@ class Case(NamedTuple):
     is_screened: bool = False
 
 
-class Run(NamedTuple):
+class RunSpec(NamedTuple):
     """A configuration in one case."""
 
     assignments: Assignments
@@ -78,10 +78,10 @@ class Checked(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class TuneTrial:
     """A finished run. Only one that did not pass has the fields that come from accounts."""
 
-    run: Run
+    run: RunSpec
     checks: tuple[Checked, ...]
     main_configs: tuple[Config, ...] = ()
     """The settings that decided an event, or much of a wait."""
@@ -113,24 +113,24 @@ class Trial:
         return [check for check in self.checks if not check.passes]
 
 
-def simulate(document: Document, overrides: Assignments, run: Run) -> Trial:
+def simulate(document: Document, overrides: Assignments, run: RunSpec) -> TuneTrial:
     """Run a configuration, which applies after the user's `overrides`. Raises if the scenario itself cannot run."""
     try:
         plan = _plan_of(document, overrides, run)
     except ScenarioError as error:
-        outcome: Trial | Crash = Crash(error)
+        outcome: TuneTrial | Crash = Crash(error)
     else:
         outcome = run_trial(plan, run.case.seed, partial(_trial_of, run, plan), narrated=(FAIL.run, INCONCLUSIVE.run))
     if not isinstance(outcome, Crash):
         return outcome
     if not outcome.is_rejection:
-        return Trial(run, (Checked(CRASHED, passes=False, is_unknown=True, detail=outcome.text),))
+        return TuneTrial(run, (Checked(CRASHED, passes=False, is_unknown=True, detail=outcome.text),))
     if not run.assignments:
         raise outcome.error
-    return Trial(run, (Checked(REJECTED, passes=False, detail=outcome.text),))
+    return TuneTrial(run, (Checked(REJECTED, passes=False, detail=outcome.text),))
 
 
-def _plan_of(document: Document, overrides: Assignments, run: Run) -> Plan:
+def _plan_of(document: Document, overrides: Assignments, run: RunSpec) -> Plan:
     """Raises ScenarioError, also for settings that are legal only one at a time."""
     plan = make_plan(document, run.case.variant, (*overrides, *run.assignments))
     is_standard = plan.variant is not None and plan.scenario.variants[plan.variant].failure is not None
@@ -150,18 +150,20 @@ def _at_lower_load(plan: Plan) -> Plan:
     return make_plan({**document, "variants": {**document["variants"], plan.variant: already_patched}}, plan.variant)
 
 
-def _trial_of(run: Run, plan: Plan, finished: runner.Run) -> Trial:
+def _trial_of(run: RunSpec, plan: Plan, finished: runner.RunSpec) -> TuneTrial:
     result, firings = finished.result, firings_of(plan, finished.trace)
     checks = tuple(map(_checked, result.checks))
     if not result.accounts:
-        return Trial(run, checks, firings=firings)
+        return TuneTrial(run, checks, firings=firings)
     suspects, first = Suspects.of(plan, result.accounts), result.accounts[0]
     configs = tuple(dict.fromkeys(config for account in result.accounts for config in account.configs))
     account, cause = tuple(harm_lines(result.accounts)), cause_of(first) if first.harm else ""
     target_roles = target_roles_of(result.accounts, firings)
     exceeded = _wait_margins(check for check in checks if not check.passes)
     shares = tuple(share for each in result.accounts for share in _needed_shares(each, exceeded))
-    return Trial(run, checks, suspects.configs, configs, suspects.links, account, cause, target_roles, firings, shares)
+    return TuneTrial(
+        run, checks, suspects.configs, configs, suspects.links, account, cause, target_roles, firings, shares
+    )
 
 
 def _wait_margins(checks: Iterable[Checked]) -> list[Margin]:

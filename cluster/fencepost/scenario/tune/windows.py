@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
 from fencepost.scenario.tune.probing import Axis, CheckName, Edge, Probe, in_parallel, siblings_of
-from fencepost.scenario.tune.repair import Reason, Trade
+from fencepost.scenario.tune.repair import Purpose, Trade
 from fencepost.scenario.tune.settings import LEAST, Configuration, Move, Number, Setting, changed
 from fencepost.scenario.tune.trials import UNUSABLE, Case
 
@@ -40,7 +40,7 @@ class Conflict(NamedTuple):
 class Windows:
     """The windows of the settings that a `repair` has changed."""
 
-    def __init__(self, probe: Probe, reasons: Mapping[Setting, Reason], seeds: Sequence[int]) -> None:
+    def __init__(self, probe: Probe, reasons: Mapping[Setting, Purpose], seeds: Sequence[int]) -> None:
         self._probe, self._reasons, self._seeds = probe, reasons, seeds
 
     def mildest(self, configuration: Configuration, cases: Sequence[Case]) -> Configuration:
