@@ -150,7 +150,7 @@ def _at_lower_load(plan: Plan) -> Plan:
     return make_plan({**document, "variants": {**document["variants"], plan.variant: already_patched}}, plan.variant)
 
 
-def _trial_of(run: RunSpec, plan: Plan, finished: runner.RunSpec) -> TuneTrial:
+def _trial_of(run: RunSpec, plan: Plan, finished: runner.Run) -> TuneTrial:
     result, firings = finished.result, firings_of(plan, finished.trace)
     checks = tuple(map(_checked, result.checks))
     if not result.accounts:
