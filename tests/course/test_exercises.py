@@ -14,12 +14,13 @@ import pytest
 from fencepost.course.answers import editable_parts, handed_in, with_parts
 from fencepost.course.chapters import chapters
 from fencepost.course.exercises import solved, step_syntax, task_text
-from fencepost.course.feedback import unmet_condition
+from fencepost.course.feedback import feedback, unmet_condition
 from fencepost.course.grading import grade
 from fencepost.course.reasons import reason
 from fencepost.course.review import review
 from fencepost.scenario import ScenarioError, check_schema, make_plan, read_document
 from fencepost.scenario.language.document import patched
+from fencepost.scenario.run.checks.verdicts import checks_of_steps
 
 SCENARIOS = Path(__file__).resolve().parents[2] / "scenarios"
 EXERCISES = sorted((SCENARIOS / "exercises").glob("*.yaml"))
@@ -224,3 +225,8 @@ def test_students_copy_has_no_solution_wrong_answers_or_variants():
     document, exercise = exercise_of(1)
     text = task_text(document | {"variants": {"fixed": {"patch": exercise.solution}}})
     assert "min.insync.replicas: 2" not in text and "one-copy" not in text and "With 2" not in text
+
+
+def test_feedback_on_a_fault_that_missed_does_not_advise_editing_its_step():
+    (check,) = checks_of_steps([], ["step crash hit nothing"], [])
+    assert feedback(check, None) == "faults. The run cannot show it: step crash hit nothing."

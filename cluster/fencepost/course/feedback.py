@@ -7,6 +7,7 @@ import re
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.harm import harms_found_by
 from fencepost.analysis.report.result import CheckResult, RunResult
+from fencepost.scenario.run.checks.verdicts import CORRECT_STEP
 
 _LIMIT = re.compile(r"(?P<term>\S+) (?P<operator>[=<>]=|[<>]) (?P<number>[\d.]+)")
 _OPERATORS = {"==": "", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
@@ -40,8 +41,8 @@ def feedback(check: CheckResult, result: RunResult) -> str:
 
 def _finding(check: CheckResult, result: RunResult) -> str:
     if check.outcome == "unknown":
-        # The detail would advise a learner to edit the check.
-        reason = check.evidence if check.evidence_count == 0 else check.detail
+        # The detail would advise a learner to edit the check or a step.
+        reason = check.evidence if check.evidence_count == 0 else check.detail.removesuffix(f". {CORRECT_STEP}")
         return f"The run cannot show it: {reason}."
     if check.outcome == "holds":
         evidence = f" ({check.evidence})" if check.evidence else ""

@@ -27,7 +27,7 @@ from fencepost.scenario.run.checks.watches import StepTimes, Watch, current_valu
 NOT_READ_BACK = "not everything could be read back"
 NEEDS_READ_BACK = f"{NOT_READ_BACK}. To decide it, remove the cause that the check `recovered` reports"
 _CUT_SHORT = "the run ended before the deadline. Raise `duration`"
-_CORRECT_STEP = "Correct the step, or mark it `optional`"
+CORRECT_STEP = "Correct the step, or mark it `optional`"
 _RAISE_DURATION = "Raise `duration`"
 
 _TOLERANCE_US = 500_000
@@ -362,13 +362,13 @@ def checks_of_steps(missed: Sequence[str], idle: Sequence[str], unfinished: Sequ
     """
     checks = []
     if missed:
-        detail = f"without {', '.join(missed)}. {_RAISE_DURATION if unfinished else _CORRECT_STEP}"
+        detail = f"without {', '.join(missed)}. {_RAISE_DURATION if unfinished else CORRECT_STEP}"
         checks.append(CheckResult("steps", "finally", "every required step ran", "unknown", "holds", detail))
     problems = []
     if unfinished:
         problems.append(f"the duration is too short: at its end, {'; '.join(unfinished)}. {_RAISE_DURATION}")
     if idle:
-        problems.append(f"{'; '.join(idle)}. {_CORRECT_STEP}")
+        problems.append(f"{'; '.join(idle)}. {CORRECT_STEP}")
     if detail := ". Also, ".join(problems):
         checks.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", detail))
     return checks
