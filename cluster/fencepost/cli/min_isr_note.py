@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.cli.show import say
 
 MIN_ISR = "min.insync.replicas"

@@ -13,9 +13,9 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report.player import workloads_of
 from fencepost.analysis.views.frames import Frame, Frames, model_for_frames
+from fencepost.analysis.wording import listed
 from fencepost.base.trace.events import StepFired, Traced
 from fencepost.course.feedback import term_in_words, unmet_condition
 from fencepost.course.mission_values import MissionValues

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from fencepost.analysis.cluster.wording import first_few_text
+from fencepost.analysis.wording import first_few_text
 from fencepost.importer.yaml_values import mapping, sequence
 from fencepost.scenario.language.keys.imported import UnknownValue
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs, check_config
 from fencepost.base.config.initial_levels import INITIAL_RELEASE, LEVEL_CONFIGS, initial_levels
 from fencepost.base.config.presets import preset_configs

@@ -16,8 +16,8 @@ from math import inf
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from fencepost.analysis.cluster.steps import Steps
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.invariants.catalogue.copied_exactly_once import original_name
+from fencepost.analysis.wording import listed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import is_internal_partition
 from fencepost.base.trace.events import (

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult, differences
 from fencepost.analysis.report.comparison import check_differences, comparison_table
+from fencepost.analysis.wording import listed
 from fencepost.base.trace.events import base_step
 from fencepost.parity.outages import outage_differences, outages_of
 from fencepost.parity.outcome import StepHit, firings, other_counts, outcome_of, step_outcomes, step_times_s

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from operator import attrgetter
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.project.state import CurrentState

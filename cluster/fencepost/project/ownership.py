@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from fencepost.analysis.cluster.wording import first_few
+from fencepost.analysis.wording import first_few
 from fencepost.base.ids import is_internal_topic
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.ids import is_internal_topic
 from fencepost.lab.home import name_flag
 from fencepost.project.brokers import broker_config_text

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TRANSACTION_TOPIC, is_internal_topic
 from fencepost.base.plain_text import shown

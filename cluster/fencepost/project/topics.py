@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.config.configs import Configs, canonical_value
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.errors import USAGE, LabError

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Sequence
 from datetime import timedelta
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TRANSACTION_TOPIC, is_internal_topic

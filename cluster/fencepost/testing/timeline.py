@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.cluster.event_text import NOTABLE, phrase
 from fencepost.analysis.cluster.fault_hits import describe_miss
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import is_internal_topic
 from fencepost.base.trace.events import (

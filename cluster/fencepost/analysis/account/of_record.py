@@ -20,8 +20,8 @@ from fencepost.analysis.account.record_event import RecordEvent
 from fencepost.analysis.account.records import appends_of
 from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.account.wording import with_configs
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.wording import count
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_topic
 from fencepost.base.own_clients import is_probe

@@ -7,8 +7,8 @@ from typing import Any
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.reason import Now, Reason, between
 from fencepost.analysis.account.run import IndexedRun, reported_configs
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.outage import duration_text
+from fencepost.analysis.wording import count
 from fencepost.base.config.presets import REPLICATION_FACTORS
 from fencepost.base.ids import TRANSACTION_TOPIC
 from fencepost.base.plain_text import shown

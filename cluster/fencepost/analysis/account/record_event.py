@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster.event_text import step_text
 from fencepost.analysis.cluster.processes import BACK
-from fencepost.analysis.cluster.wording import process_change
+from fencepost.analysis.wording import process_change
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace import events

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import UNEXPLAINED, Config, Move
 from fencepost.analysis.account.reason import Reason
-from fencepost.analysis.cluster.wording import process_change, some_of
 from fencepost.analysis.outages.outage import duration_text
+from fencepost.analysis.wording import process_change, some_of
 from fencepost.base.plain_text import shown
 
 _CLAUSES_MAX = 4

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from fencepost.analysis.cluster.entities import ObservedGroup
 from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.processes import BACK
-from fencepost.analysis.cluster.wording import count, listed, process_change, span
+from fencepost.analysis.wording import count, listed, process_change, span
 from fencepost.base.ids import NO_NODE, is_internal_topic
 from fencepost.base.trace import clients, events, faults, gaps, groups, log_dirs, restarts, shares, transactions
 from fencepost.base.trace.event import Traced, TraceEvent

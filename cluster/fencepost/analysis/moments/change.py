@@ -7,7 +7,7 @@ from enum import Enum
 from operator import attrgetter
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count, listed, some_of
+from fencepost.analysis.wording import count, listed, some_of
 
 MOMENT_S = 0.2
 """Changes within this time happen together."""

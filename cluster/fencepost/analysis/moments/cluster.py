@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fencepost.analysis.cluster.event_text import phrase, step_text
 from fencepost.analysis.cluster.processes import BACK
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.cluster.wording import count, listed, process_change
 from fencepost.analysis.moments.change import MOMENT_S, Change, Role, Wording, partitions_text, stated
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
+from fencepost.analysis.wording import count, listed, process_change
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TRANSACTION_TOPIC, TopicPartition, is_internal_topic
 from fencepost.base.key_hash import key_hash

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, get_args
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.plain_text import shown
 
 LogOutcome = Literal["stored", "blocked", "aborted", "removed", "lost", "rejected", "dropped", "unknown"]

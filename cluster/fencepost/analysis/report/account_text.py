@@ -13,9 +13,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account, Link
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.layout import WIDTH, wrapped
+from fencepost.analysis.wording import count
 from fencepost.base.columns import columns_of
 
 _SAME_TIME_S = 0.05

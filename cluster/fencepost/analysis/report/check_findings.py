@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.analysis.verdicts import PASS
+from fencepost.analysis.wording import count, listed
 
 _NAMED_ROWS_MAX = 3
 

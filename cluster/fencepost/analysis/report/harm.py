@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
-from fencepost.analysis.cluster.wording import listed, some_of
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import CLUSTER_HARMS, Outage
@@ -23,6 +22,7 @@ from fencepost.analysis.report.figures.measurement import (
     worst_downtime,
 )
 from fencepost.analysis.report.result import Anomaly, CheckResult, Overtime, RunResult
+from fencepost.analysis.wording import listed, some_of
 from fencepost.base.plain_text import shown
 
 LOSSES = ("vanished", "unseen")

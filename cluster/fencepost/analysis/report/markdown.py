@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.verdicts import VerdictWords
+from fencepost.analysis.wording import count
 from fencepost.base.plain_text import shown
 
 _ROWS_MAX = 30

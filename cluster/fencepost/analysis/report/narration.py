@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import attrgetter
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.moments.change import MOMENT_S, Change, Moment, Role, described, stated
 from fencepost.analysis.moments.cluster import ClusterChanges, changes_between, settled
 from fencepost.analysis.outages.outage import OutageEvent
 from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import LoadStopped, PhaseBegan, Traced
 from fencepost.base.trace.selection import select

@@ -10,7 +10,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
@@ -24,6 +23,7 @@ from fencepost.analysis.report.narration import timed_lines
 from fencepost.analysis.report.result import Anomaly, CheckResult, ProvenFact, RunResult
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.analysis.verdicts import BY_NAME, FAIL, PASS, VerdictWords, worst
+from fencepost.analysis.wording import count, listed
 
 REPLAY_PREFIX = "  replay: "
 WHY_PREFIX = "  why:    "

@@ -25,7 +25,6 @@ from math import inf
 from operator import attrgetter
 
 from fencepost.analysis.account.harm import Harm, HarmKind
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.outage import Outage
 from fencepost.analysis.outcomes.findings import REORDERINGS
@@ -41,6 +40,7 @@ from fencepost.analysis.report.harm import LOSSES, wait_clause
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
 from fencepost.analysis.report.result import CheckResult, RunResult
 from fencepost.analysis.report.timeline import Interruption, StateLane
+from fencepost.analysis.wording import count, listed
 
 _SKIPS = ("group-skip", "share-archived", "share-skip", "share-removed", "share-unprocessed")
 _REPEATS = ("group-repeat", "share-repeat")

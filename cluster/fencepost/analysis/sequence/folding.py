@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.sequence.rows import SequenceRow, outcome_text
+from fencepost.analysis.wording import count, listed
 from fencepost.base.ids import is_internal_partition, is_internal_topic
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import LoginFailed

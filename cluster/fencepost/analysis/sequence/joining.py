@@ -6,9 +6,9 @@ from collections.abc import Collection, Hashable, Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.sequence.episodes.episode import FAULT_EVENTS
 from fencepost.analysis.sequence.rows import SequenceRow, outcome_text
+from fencepost.analysis.wording import listed
 from fencepost.base.trace.events import RaftRoleChanged, RaftVoted
 from fencepost.protocol.capture.message import DELIVERED
 

@@ -8,9 +8,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from fencepost.analysis.cluster.event_text import Name, Phrase, phrase
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import partition_of
+from fencepost.analysis.wording import count, listed
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace import events, groups, messages, shares, waits
 from fencepost.base.trace.event import Traced, TraceEvent

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from fencepost.analysis.cluster.event_text import Name
-from fencepost.analysis.cluster.wording import count, first_few, span
+from fencepost.analysis.wording import count, first_few, span
 from fencepost.protocol.capture.message import CapturedMessage, Fields, errors_in, partitions_in, structs_in
 
 _ITEMS_MAX = 3

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.base.ids import is_internal_partition
 from fencepost.lab.home import name_flag
 from fencepost.lab.security.credentials import ADMIN, CLIENT

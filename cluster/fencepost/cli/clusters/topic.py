@@ -8,7 +8,7 @@ from typing import Annotated, Any
 
 import typer
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.cli.clusters.stated_topic import parse_topic
 from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.min_isr_note import note_capped_min_isr

@@ -8,10 +8,10 @@ from typing import Any
 
 import msgspec
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.views.headline.partition_text import partition_headline, with_subject
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
 from fencepost.analysis.views.headline.topic_text import earlier_loss
+from fencepost.analysis.wording import count
 from fencepost.base.ids import is_internal_partition
 from fencepost.base.plain_text import shown
 from fencepost.lab.supervisor.client import send_command

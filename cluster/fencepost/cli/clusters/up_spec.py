@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import typer
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.features import DEFAULT_VERSION, VERSION_CONFIG
 from fencepost.base.kafka_releases import AS_VERSION_CONFIG, RELEASES, is_at_least

@@ -199,7 +199,7 @@ def _replay(command: Sequence[str], seed: int) -> str:
 
 def _conclude(trials: Sequence[Trial], required: Sequence[str], *, as_json: bool) -> int:
     """Print the verdict of all seeds together, and return the exit code."""
-    from fencepost.analysis.cluster.wording import count
+    from fencepost.analysis.wording import count
 
     verdict, seeds = _verdict(trials, required), count(len(trials), "seed")
     reasons = {

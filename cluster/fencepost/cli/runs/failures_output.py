@@ -11,10 +11,10 @@ from pathlib import Path
 
 import typer
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.layout import WIDTH, shortened
 from fencepost.analysis.verdicts import FAIL, PASS
+from fencepost.analysis.wording import count
 from fencepost.cli.runs.run_request import RunRequest
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown

@@ -7,12 +7,12 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.markdown import Failure, MarkdownSummary
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, closing_line, counts_line, heading, summary
 from fencepost.analysis.verdicts import FAIL
+from fencepost.analysis.wording import count
 from fencepost.cli.runs.result_output import ResultOutput
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown

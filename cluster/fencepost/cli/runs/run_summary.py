@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult, differences
 from fencepost.analysis.report.failures import failures_of
 from fencepost.analysis.report.figures.measurement import bound_legend, harm_amounts
@@ -12,6 +11,7 @@ from fencepost.analysis.report.figures.one_table import summary_table
 from fencepost.analysis.report.markdown import Failure, MarkdownSummary
 from fencepost.analysis.report.variants import brief_table, name_of, remark_sentences
 from fencepost.analysis.verdicts import BY_EXIT_CODE, PASS
+from fencepost.analysis.wording import listed
 from fencepost.scenario.sweep.failure_results import FailureResults
 from fencepost.scenario.sweep.one_table import brief
 from fencepost.scenario.sweep.remarks import settings_of

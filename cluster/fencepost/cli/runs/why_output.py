@@ -10,12 +10,12 @@ from pathlib import Path
 
 import typer
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import AT_LEAST_LEGEND
 from fencepost.analysis.report.figures.text import TextRow, grid_lines
 from fencepost.analysis.report.html import page
 from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.wording import count
 from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.lab.output_files import create

@@ -125,7 +125,7 @@ def _supervisor(name: str, make_target: Callable[..., AttachedTarget], *, trace:
 
 
 def _announce(supervisor: Supervisor, ready: Mapping[str, Any], *, has_processes: bool, detach: bool) -> None:
-    from fencepost.analysis.cluster.wording import count
+    from fencepost.analysis.wording import count
 
     spec, named = supervisor.target.spec, name_flag(supervisor.name)
     roles = f"{count(len(spec.brokers), 'broker')} and {count(len(spec.controllers), 'controller')}"

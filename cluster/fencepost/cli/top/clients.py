@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.top.lines import Line, Span, name_spans, shortened

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.cli.top.clients import client_lines
 from fencepost.cli.top.lines import Line, Section, Span, Tone, allot
 from fencepost.cli.top.replica_logs import State

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count, span
+from fencepost.analysis.wording import count, span
 from fencepost.base.ids import is_internal_partition
 from fencepost.cli.top.lines import Line, Span, Tone, name_spans
 

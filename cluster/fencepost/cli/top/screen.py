@@ -7,10 +7,10 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.views.headline.partition_text import with_subject
 from fencepost.analysis.views.headline.status import Condition
 from fencepost.analysis.views.headline.topic_text import internal_problem
+from fencepost.analysis.wording import count
 from fencepost.cli.top.clients import client_lines, client_names
 from fencepost.cli.top.lines import Line, Section, Span, Tone, allot, name_spans
 from fencepost.cli.top.replica_logs import (

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from fencepost.analysis.cluster.wording import first_few_text
+from fencepost.analysis.wording import first_few_text
 from fencepost.base.ids import TopicPartition, is_internal_partition
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.fault_text import targets_text

@@ -13,7 +13,7 @@ from typing import Any
 
 from msgspec import Struct
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.course.assignments.answer import Answer, AnswerError
 
 HIGH_WATERMARK, JOIN, TRUNCATE, ELECT = "high_watermark", "may_join_isr", "truncate_to", "elect"

@@ -7,7 +7,7 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.course.assignments.contracts import (
     ELECT,
     HIGH_WATERMARK,

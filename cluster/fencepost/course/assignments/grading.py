@@ -14,9 +14,9 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.sequence.conversation import Conversation
+from fencepost.analysis.wording import count, listed
 from fencepost.course.assignments import diagnosis
 from fencepost.course.assignments.answer import Answer, AnswerError
 from fencepost.course.assignments.catalogue import (

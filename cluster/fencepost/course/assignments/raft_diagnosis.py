@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.sequence.query import Query
+from fencepost.analysis.wording import listed
 from fencepost.course.assignments.contracts import COMMIT, VOTE, Call
 from fencepost.course.assignments.diagnosis import Diagnosis, ExplanationLine, call_step
 from fencepost.course.assignments.raft_contracts import (

@@ -12,7 +12,7 @@ from typing import Any
 from msgspec import Struct
 from msgspec.structs import replace
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.trace import events
 from fencepost.course.assignments.contracts import HIGH_WATERMARK, Call
 from fencepost.scenario.language.document import Document

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from math import ceil
 
-from fencepost.analysis.cluster.wording import count, first_few_text, listed
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.wording import count, first_few_text, listed
 from fencepost.importer.survival import unknowns
 from fencepost.importer.wait_limits import ONLY_CRASHES
 from fencepost.scenario.language.keys.imported import UnknownValue

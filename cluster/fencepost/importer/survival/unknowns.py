@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
 from fencepost.analysis.account.link import Config
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult
+from fencepost.analysis.wording import listed
 from fencepost.base.config.configs import DEFINITIONS, Configs
 from fencepost.scenario import Plan
 from fencepost.scenario.language.keys.imported import UnknownValue

@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition, is_internal_topic
 from fencepost.lab.client.router import Rejected, Router

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from random import Random
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.plain_text import shown
 from fencepost.scenario.explore.budget import Schedules, expectations, strongest_guarantees
 from fencepost.scenario.explore.generate import ScheduleGenerator

@@ -10,10 +10,10 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.analysis.report.remarks import NOT_IN_EXPLORE, Remark
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE
+from fencepost.analysis.wording import listed
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.shares import ShareRecordProcessed

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.config.configs import DEFINITIONS, Configs
 from fencepost.base.config.initial_levels import LEVEL_CONFIGS, initial_level, initial_levels
 from fencepost.base.config.quorum import FIRST_CONTROLLER

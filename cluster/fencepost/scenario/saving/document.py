@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.experiment.recording import (
     PAUSE_MAX_S,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.lab.experiment.recording import ClusterLayout
 from fencepost.scenario.saving.cluster import is_saved_config, users_topics
 from fencepost.scenario.saving.draft import ScenarioDraft

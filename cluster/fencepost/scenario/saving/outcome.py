@@ -8,7 +8,6 @@ from typing import Any
 
 import yaml
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import LOST, Figure
@@ -16,6 +15,7 @@ from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, Figure
 from fencepost.analysis.report.figures.table import Row
 from fencepost.analysis.report.figures.text import TextRow, grid_lines
 from fencepost.analysis.report.layout import wrapped
+from fencepost.analysis.wording import listed
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import LabError
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.figures.definitions import DEFINITIONS, LOST, Figure
@@ -15,6 +14,7 @@ from fencepost.analysis.report.figures.measurement import range_of
 from fencepost.analysis.report.figures.phrases import PREDICATES
 from fencepost.analysis.report.figures.table import Row, Table
 from fencepost.analysis.verdicts import FAIL
+from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
 from fencepost.scenario.sweep.effects import contrast_text, shared_settings
 from fencepost.scenario.sweep.runs import MeasuredRun

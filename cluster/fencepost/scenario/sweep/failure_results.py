@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import count, listed, some_of
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.check_findings import CheckFindings, failed_checks
@@ -22,6 +21,7 @@ from fencepost.analysis.report.remarks import merged_sentences
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, fails_on_purpose, unchecked_loss
 from fencepost.analysis.report.variants import brief_table
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, PASS, VERDICTS, VerdictWords, worst
+from fencepost.analysis.wording import count, listed, some_of
 from fencepost.lab.selectors import COORDINATOR_TOPICS
 from fencepost.scenario.sweep.failure_cases import ChosenFailures
 

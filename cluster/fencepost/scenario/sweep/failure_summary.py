@@ -6,7 +6,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import CheckResult, RunResult
@@ -17,6 +16,7 @@ from fencepost.analysis.report.html.overview import TONES
 from fencepost.analysis.report.summary.of_table import table_summary
 from fencepost.analysis.report.variants import verdict_label
 from fencepost.analysis.verdicts import FAIL, PASS
+from fencepost.analysis.wording import count, listed
 from fencepost.scenario.sweep.failure_results import FailureResults
 
 SourceOf = Callable[[RunResult], Mapping[str, Any] | None]

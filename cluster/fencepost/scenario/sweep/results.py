@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import harm_amounts, in_order, range_of
 from fencepost.analysis.report.figures.one_table import reason_text
 from fencepost.analysis.report.figures.table import Row, Table, table_of
 from fencepost.analysis.report.remarks import merged_sentences, sentences
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, PASS, VerdictWords, worst
+from fencepost.analysis.wording import count
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.sweep.columns import with_main_columns

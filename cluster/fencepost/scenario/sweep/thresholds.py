@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
+from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
 from fencepost.scenario.sweep.combinations import Combination, SweepPlan
 from fencepost.scenario.sweep.ranges import ValueRange

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from math import inf
 
-from fencepost.analysis.cluster.wording import count, first_few, listed
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.layout import wrapped
 from fencepost.analysis.report.markdown import Failure, MarkdownSummary, SummaryRow, SummaryTable
 from fencepost.analysis.report.result import Margin
+from fencepost.analysis.wording import count, first_few, listed
 from fencepost.base.columns import aligned
 from fencepost.scenario.language.planning.step_jitter import Anchor
 from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, TunedSetting, TuneResult

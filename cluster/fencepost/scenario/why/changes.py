@@ -8,7 +8,7 @@ from functools import reduce
 from operator import getitem
 from typing import Any, Literal
 
-from fencepost.analysis.cluster.wording import some_of
+from fencepost.analysis.wording import some_of
 from fencepost.base.plain_text import shown
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, patched

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.report.figures import table
 from fencepost.analysis.report.figures.definitions import LOST, Figure, wait_text
 from fencepost.analysis.report.figures.measurement import Figures, bound_legend, has_lower_bound, values_of
+from fencepost.analysis.wording import count, listed
 from fencepost.base.json_objects import JsonFields
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.document import Document

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fencepost.analysis.cluster.wording import first_few_text
+from fencepost.analysis.wording import first_few_text
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import OffsetListed, RecordsFetched, RequestFailed, ShareRecordsFetched

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Iterable
 from random import Random
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.plain_text import shown
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario import Lab

@@ -9,7 +9,7 @@ from typing import Annotated, Any
 import re2
 from pydantic import Field, ValidationError, model_validator
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.verbs import scenario_keys

@@ -10,9 +10,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
 from fencepost.analysis.clients.remedies import REPORT_AFTER_COMMIT, how_to_report
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.outcomes.scope import CheckScope
 from fencepost.analysis.report import CheckResult, RunResult
+from fencepost.analysis.wording import count, listed
 from fencepost.base.input_shape import RECOVERY_RECORDS
 from fencepost.base.own_clients import FEED
 from fencepost.base.plain_text import shown

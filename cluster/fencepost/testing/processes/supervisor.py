@@ -12,7 +12,7 @@ from functools import partial
 from traceback import format_exception, walk_tb
 from typing import Any, Literal, NoReturn
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.own_clients import LAB
 from fencepost.base.trace.events import CLIENT_EXITS, Traced
 from fencepost.base.trace.faults import ClientFaulted

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from typing import TypedDict
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.plain_text import shown
 from fencepost.testing.expectations import Inconclusive, PartialPass, warn
 from fencepost.testing.random_faults.argument import FaultChoice, Listed, fault_text

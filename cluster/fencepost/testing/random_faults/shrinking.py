@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from traceback import extract_tb
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.scenario import Document
 from fencepost.scenario.explore.application_faults import TimedFault
 from fencepost.scenario.explore.reductions import fewer_steps

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import TypedDict
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.service.verdict.unreturned_errors import unreturned_sentences
 from fencepost.testing.schedules.selection import LONG_SCHEDULES
 

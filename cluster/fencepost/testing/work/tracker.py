@@ -15,7 +15,7 @@ from typing import Any, Literal, NamedTuple
 from aiokafka import AIOKafkaConsumer
 
 from fencepost.analysis.cluster.handlers import Handlers, dispatch
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import RecordProcessed
 from fencepost.base.trace.events import CLIENT_EXITS, Traced

@@ -11,7 +11,7 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from fencepost.analysis.cluster.wording import count
+from fencepost.analysis.wording import count
 from fencepost.tools.client.clients import Say
 from fencepost.tools.errors import kafka_errors
 from fencepost.tools.interrupts import Interrupts

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Literal
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.errors import LabError
 from fencepost.tools.admin.group_offsets import ResetTarget, new_offsets

@@ -7,7 +7,7 @@ from typing import Any
 
 from pydantic import Field
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.ids import is_internal_topic
 from fencepost.lab.errors import LabError
 from fencepost.lab.supervisor.samples import list_samples

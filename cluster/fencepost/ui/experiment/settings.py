@@ -9,7 +9,7 @@ from typing import Any, Literal, get_args, get_origin
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
-from fencepost.analysis.cluster.wording import count, listed
+from fencepost.analysis.wording import count, listed
 from fencepost.base.config.client_configs import BOOLEANS, WORDS, WORDS_IN_ANY_CASE
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.base.config.types import Basis, ConfigDefinition

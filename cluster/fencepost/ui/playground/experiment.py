@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec import Struct
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario import Document

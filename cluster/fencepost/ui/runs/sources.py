@@ -20,7 +20,7 @@ from urllib.parse import parse_qsl, urlencode
 
 from msgspec import Struct
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.lab.errors import USAGE, LabError
 
 _SEED_DIGITS_MAX = 100

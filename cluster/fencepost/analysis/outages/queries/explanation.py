@@ -12,7 +12,6 @@ from dataclasses import replace
 from functools import cached_property
 from operator import attrgetter
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.outage import (
     CLIENT_KINDS,
     CLUSTER_HARMS,
@@ -36,6 +35,7 @@ from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
+from fencepost.analysis.wording import listed
 from fencepost.base.ids import INTERNAL_TOPICS, TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.key_hash import key_hash
 from fencepost.base.trace.clients import LoginFailed, RequestFailed

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from math import inf
 
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.outages.queries.saturation import saturations
+from fencepost.analysis.wording import count
 from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import HandshakeFailed, LoginFailed, RequestFailed

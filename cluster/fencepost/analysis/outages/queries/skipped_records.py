@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.outages.tracking.reader import Reader
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outcomes.findings import Finding
+from fencepost.analysis.wording import span
 from fencepost.base.plain_text import shown
 
 

@@ -16,9 +16,9 @@ from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers, LeaderOnly
 from fencepost.analysis.cluster.network import Network, whole_cuts
 from fencepost.analysis.cluster.reachability import Reachability
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.outages.periods import OutageState, Period, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.analysis.wording import listed
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
 from fencepost.base.trace import events

@@ -11,11 +11,11 @@ from dataclasses import replace
 
 from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.ledger import LedgerBatch
-from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.attempts import Repetition, original_of
 from fencepost.analysis.outcomes.accounting.logs import batch_finding, inconclusive_batch
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.findings import Finding
+from fencepost.analysis.wording import span
 from fencepost.base.plain_text import shown
 
 

@@ -21,7 +21,6 @@ from fencepost.analysis.clients.position_changes import passing_event
 from fencepost.analysis.clients.remedies import how_to_report
 from fencepost.analysis.cluster.built_in import is_workload
 from fencepost.analysis.cluster.ranges import Ranges
-from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.timeline import Leadership, PartitionLog
 from fencepost.analysis.outcomes.accounting.logs import batch_finding, compacted
 from fencepost.analysis.outcomes.accounting.processing import PROCESSING_ORDER, reused_offsets, uncommitted
@@ -30,6 +29,7 @@ from fencepost.analysis.outcomes.counts import GroupRecords
 from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.analysis.outcomes.findings import Finding
 from fencepost.analysis.outcomes.progress import GroupProgress, Outcomes
+from fencepost.analysis.wording import span
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import is_probe
 from fencepost.base.plain_text import shown

@@ -12,7 +12,6 @@ from fencepost.analysis.clients import remedies
 from fencepost.analysis.clients.inconclusive import InconclusiveReason
 from fencepost.analysis.clients.ledger import LedgerBatch
 from fencepost.analysis.cluster.ranges import Ranges
-from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.attempts import counted_elsewhere, is_retried
 from fencepost.analysis.logs.timeline import PartitionLog
 from fencepost.analysis.outcomes.checker.versions import KeyVersions
@@ -20,6 +19,7 @@ from fencepost.analysis.outcomes.counts import LogOutcome
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.outcomes.explanations import Deletions
 from fencepost.analysis.outcomes.findings import Finding
+from fencepost.analysis.wording import span
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import PROBE
 from fencepost.base.plain_text import shown

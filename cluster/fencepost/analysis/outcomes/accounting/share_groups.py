@@ -24,7 +24,6 @@ from fencepost.analysis.clients.remedies import how_to_report
 from fencepost.analysis.clients.shares import ShareCursor, SharedRecords
 from fencepost.analysis.cluster.built_in import is_built_in
 from fencepost.analysis.cluster.ranges import END_OF_LOG, Ranges
-from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.timeline import Leadership
 from fencepost.analysis.outcomes.accounting.logs import compacted
 from fencepost.analysis.outcomes.accounting.processing import uncommitted
@@ -33,6 +32,7 @@ from fencepost.analysis.outcomes.evidence import Consumption, Evidence
 from fencepost.analysis.outcomes.explanations import Explain
 from fencepost.analysis.outcomes.findings import Finding
 from fencepost.analysis.outcomes.progress import WHOLE_LOG, passed
+from fencepost.analysis.wording import span
 from fencepost.base.plain_text import shown
 
 _ACKNOWLEDGEMENT_IGNORED = (

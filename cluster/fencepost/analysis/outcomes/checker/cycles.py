@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 
-from fencepost.analysis.cluster.wording import first_few_text
 from fencepost.analysis.outcomes.checker.operations import FAIL, OK, HistoryOperation
 from fencepost.analysis.outcomes.checker.versions import KeyVersions
 from fencepost.analysis.outcomes.findings import Finding, Findings
+from fencepost.analysis.wording import first_few_text
 
 Edges = list[list[int]]
 """For each node, by its index: the nodes that must come after it."""

@@ -6,13 +6,13 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures, in_order, waits_by_role
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import single_block_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
 from fencepost.analysis.report.markdown import SummaryRow, SummaryTable
+from fencepost.analysis.wording import listed
 from fencepost.base.columns import columns_of
 from fencepost.base.plain_text import shown
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.sequence.circumstances import latest
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import Episode, Events, choose, follows_fault, some
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.query import Query, QueryError
+from fencepost.analysis.wording import listed
 from fencepost.base.trace.events import (
     ControllerActivated,
     ControllerResigned,

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from operator import attrgetter
 from typing import Any
 
-from fencepost.analysis.cluster.wording import first_few, listed
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.query import Query, QueryError
+from fencepost.analysis.wording import first_few, listed
 from fencepost.base.trace.events import NodeFaulted, StepEnded, StepFired, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.gaps import TraceInterrupted, TraceResumed

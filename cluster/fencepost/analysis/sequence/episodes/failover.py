@@ -9,7 +9,6 @@ from typing import Any
 
 from fencepost.analysis.account.of_partition import Partition
 from fencepost.analysis.cluster.incarnations import with_incarnations
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.sequence.circumstances import Circumstances, latest
 from fencepost.analysis.sequence.conversation import Conversation, awaited
 from fencepost.analysis.sequence.episodes.episode import (
@@ -27,6 +26,7 @@ from fencepost.analysis.sequence.episodes.episode import (
 )
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.query import Query, QueryError
+from fencepost.analysis.wording import count, listed
 from fencepost.base.ids import TopicPartition, is_internal_partition
 from fencepost.base.trace.events import (
     BatchAppended,

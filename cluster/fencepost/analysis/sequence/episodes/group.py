@@ -5,7 +5,6 @@ from __future__ import annotations
 from math import inf
 
 from fencepost.analysis.cluster.event_text import generation_text
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.episodes.episode import (
     Episode,
@@ -17,6 +16,7 @@ from fencepost.analysis.sequence.episodes.episode import (
 )
 from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.query import Query, QueryError
+from fencepost.analysis.wording import count
 from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, GroupStateChanged
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.shares import ShareMemberAssigned

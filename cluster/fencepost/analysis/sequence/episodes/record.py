@@ -11,7 +11,6 @@ from typing import Any
 
 from fencepost.analysis.account.of_partition import Partition
 from fencepost.analysis.account.of_send import SendWait
-from fencepost.analysis.cluster.wording import span
 from fencepost.analysis.logs.record_paths import RecordPath
 from fencepost.analysis.outages.thresholds import DEGRADED_LATENCY_US, OUTAGE_US
 from fencepost.analysis.sequence.circumstances import Circumstances, latest
@@ -39,6 +38,7 @@ from fencepost.analysis.sequence.faults import faults_in_the_way
 from fencepost.analysis.sequence.followed_record import FollowedRecord, records_at
 from fencepost.analysis.sequence.query import Query, QueryError, parse_record
 from fencepost.analysis.sequence.sends import value_of
+from fencepost.analysis.wording import span
 from fencepost.base.ids import is_internal_topic
 from fencepost.base.trace.events import (
     BatchAppended,

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.logs.record_paths import RecordPath
 from fencepost.analysis.outages.outage import duration_text
 from fencepost.analysis.outages.thresholds import DEGRADED_LATENCY_US
 from fencepost.analysis.sequence.circumstances import Circumstances, latest
 from fencepost.analysis.sequence.episodes.episode import some
 from fencepost.analysis.sequence.followed_record import FollowedRecord
+from fencepost.analysis.wording import listed
 from fencepost.base.trace.events import CLIENT_EXITS, PartitionRoleChanged, Traced
 from fencepost.base.units import US_PER_SECOND
 

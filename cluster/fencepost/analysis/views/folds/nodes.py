@@ -29,9 +29,9 @@ from fencepost.analysis.cluster.faults import sides_of
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.cluster.network import whole_cuts
 from fencepost.analysis.cluster.processes import BACK
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.views.folds.frame import FrameBuilder
 from fencepost.analysis.views.folds.partitions import log_keys
+from fencepost.analysis.wording import listed
 from fencepost.base.config.configs import Configs
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.ids import NO_NODE

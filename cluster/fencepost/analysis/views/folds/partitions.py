@@ -33,7 +33,6 @@ from fencepost.analysis.cluster.entities import ObservedPartition, ObservedRepli
 from fencepost.analysis.cluster.epoch_runs import EpochRuns
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.cluster.wording import count, span
 from fencepost.analysis.outages.write_waits import NO_WAITS
 from fencepost.analysis.views.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.views.folds.frame import FrameBuilder
@@ -41,6 +40,7 @@ from fencepost.analysis.views.folds.headlines import HeadlineFold
 from fencepost.analysis.views.headline.monitor import QUORUM_EVENTS, PartitionMonitor
 from fencepost.analysis.views.headline.status import PartitionStatus
 from fencepost.analysis.views.page_cache import PageCache
+from fencepost.analysis.wording import count, span
 from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_partition
 from fencepost.base.trace import events, log_dirs
 from fencepost.base.trace.events import Traced

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from fencepost.analysis.cluster.wording import count, listed
 from fencepost.analysis.views.headline.losses import LossCause
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
+from fencepost.analysis.wording import count, listed
 
 _LOSS_CAUSES: dict[LossCause, str] = {
     "unreplicated": "The old leader did not wait for its followers (acks=1), and the new leader had not caught up.",

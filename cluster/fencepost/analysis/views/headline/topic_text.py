@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from fencepost.analysis.cluster.wording import count, first_few, listed
 from fencepost.analysis.views.headline.monitor import QuorumStatus
 from fencepost.analysis.views.headline.partition_text import Headline, count_is, names_are, partition_headline
 from fencepost.analysis.views.headline.status import Condition, PartitionStatus
+from fencepost.analysis.wording import count, first_few, listed
 
 _NAMES_MAX = 3
 _UNDER_REPLICATED = ("under-min-isr", "at-min-isr", "under-replicated")

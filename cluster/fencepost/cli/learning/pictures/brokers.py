@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.learning.pictures.layout import table
 from fencepost.cli.learning.pictures.scene import Scene

@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from itertools import pairwise
 
-from fencepost.analysis.cluster.wording import count, span
+from fencepost.analysis.wording import count, span
 from fencepost.cli.learning.pictures.clients import activity
 from fencepost.cli.learning.pictures.layout import Strip, pointer_line, table
 from fencepost.cli.learning.pictures.scene import Scene, SceneLog

@@ -17,7 +17,7 @@ from itertools import accumulate, groupby
 
 from rich.cells import cell_len, set_cell_size
 
-from fencepost.analysis.cluster.wording import span
+from fencepost.analysis.wording import span
 from fencepost.base.plain_text import shown
 
 _GAP = "  "

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fencepost.analysis.cluster.wording import listed
+from fencepost.analysis.wording import listed
 from fencepost.cli.learning.pictures.clients import client_lines, fault_lines, is_producer
 from fencepost.cli.learning.pictures.scene import Scene
 from fencepost.cli.top.lines import plain

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Any
 
-from fencepost.analysis.cluster.wording import count, listed, span
+from fencepost.analysis.wording import count, listed, span
 from fencepost.cli.learning.pictures.layout import Strip, clipped, table
 from fencepost.cli.learning.pictures.record_index import SentRecord
 from fencepost.cli.learning.pictures.scene import Scene, SceneLog

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from itertools import pairwise
 
-from fencepost.analysis.cluster.wording import count, listed, span
+from fencepost.analysis.wording import count, listed, span
 from fencepost.cli.learning.pictures.brokers import directory_lines
 from fencepost.cli.learning.pictures.scene import Scene, SceneLog
 from fencepost.cli.top.lines import plain

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field, replace
 from math import ceil
 from typing import Any
 
-from fencepost.analysis.cluster.wording import listed
 from fencepost.analysis.invariants.registry import INVARIANTS
+from fencepost.analysis.wording import listed
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import parse_duration_us

@@ -15,8 +15,8 @@ from msgspec import Struct
 
 from fencepost.analysis.cluster.incarnations import with_incarnations
 from fencepost.analysis.cluster.network import Network
-from fencepost.analysis.cluster.wording import some_of
 from fencepost.analysis.report.remarks import Remark, remarks_of
+from fencepost.analysis.wording import some_of
 from fencepost.base.capacity import HANDLER_COUNT, QUEUE_LIMIT
 from fencepost.base.config.configs import DEFINITIONS, GROUP_DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS, configs_by_name
 from fencepost.base.config.ignored import ignored_configs, ignored_levels

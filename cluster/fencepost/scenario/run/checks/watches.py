@@ -8,9 +8,9 @@ from math import inf
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.cluster.steps import Steps
-from fencepost.analysis.cluster.wording import first_few
 from fencepost.analysis.outages.wait_times import Window
 from fencepost.analysis.report.figures.definitions import wait_text
+from fencepost.analysis.wording import first_few
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Term
 from fencepost.scenario.language.planning.plan import PlannedCheck, StepTime

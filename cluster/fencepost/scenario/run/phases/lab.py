@@ -27,8 +27,8 @@ import msgspec
 from pydantic import ValidationError
 
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.cluster.wording import count
 from fencepost.analysis.report import CheckResult
+from fencepost.analysis.wording import count
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.fault_catalogue import BY_VERB, kind_of
 from fencepost.base.fault_hits import Hits

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fencepost.analysis.cluster.wording import first_few_text
 from fencepost.analysis.report.result import CheckResult
+from fencepost.analysis.wording import first_few_text
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.run.survival.findings import SurvivalResults
 from fencepost.scenario.run.survival.observation import Observation
