@@ -66,7 +66,7 @@ def test_lesson_with_a_problem_fails_until_one_of_its_variants_cures_it():
             failing.add(number)
             if not any(passes_after_useless_change(document, variant) for variant in document["variants"]):
                 incurable.add(number)
-    assert failing == {3, 4, 5, 7, *range(9, 20), 21, 22, *range(24, 28), 34, 35, 36, 40, 41, 43, 45}
+    assert failing == {3, 4, 5, 7, *range(9, 20), 21, 22, *range(24, 28), 34, 35, 36, 40, 41, 43, 45, 54}
     assert incurable == {9, 11}  # an unclean election loses records, with or without their variants
 
 
