@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
+from java_tools import SharedJvm, tools_in_one_jvm
 from three_brokers import ThreeBrokers
 
 
@@ -23,3 +24,9 @@ def shared_cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.Temp
 def cluster(shared_cluster: ThreeBrokers) -> Iterator[ThreeBrokers]:
     yield shared_cluster
     shared_cluster.heal()
+
+
+@pytest.fixture(scope="module")
+def shared_jvm() -> Iterator[SharedJvm]:
+    with tools_in_one_jvm("4.2.0") as run:
+        yield SharedJvm(run)

@@ -7,8 +7,8 @@ from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import Producer
-from java_tools import JavaTools
-from tests.doubles.waiting import SOON_S
+from java_tools import TIMEOUT_S, JavaTools, SharedJvm
+from tests.doubles.waiting import SOON_S, eventually
 from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
@@ -21,22 +21,23 @@ PROFILE = "fast"
 class SharingTools:
     """The tools of Kafka 4.2, the first release in which share groups are not a preview."""
 
-    def __init__(self, cluster: ThreeBrokers) -> None:
+    def __init__(self, cluster: ThreeBrokers, jvm: SharedJvm) -> None:
         self.cluster = cluster
         self.topic = cluster.new_topic()
         self.group = cluster.new_name()
-        self._tools = JavaTools("4.2.0")
+        self._jvm = jvm
         self._pool = ThreadPoolExecutor(1)
         reset = ("--alter", "--add-config", "share.auto.offset.reset=earliest")
         self("configs", *reset, "--entity-type", "groups", "--entity-name", self.group)
 
     def __call__(self, tool: str, *words: str, exit_code: int = 0) -> str:
-        return self._tools.run(tool, "--bootstrap-server", self.cluster.bootstrap, *words, exit_code=exit_code)
+        self.cluster.until_committed()  # the tool may read the previous change from any broker
+        return self._jvm.run(tool, "--bootstrap-server", self.cluster.bootstrap, *words, exit_code=exit_code)
 
     def groups(self, *words: str, exit_code: int = 0) -> list[list[str]]:
-        """Return the words of each line that kafka-share-groups prints."""
+        """Return the words of each line that kafka-share-groups prints, except for its remark on an empty group."""
         printed = self("share-groups", *words, exit_code=exit_code).splitlines()
-        return [line.split() for line in printed if line]
+        return [line.split() for line in printed if line and "has no active members" not in line]
 
     def write(self, first: int, after: int) -> None:
         producer = Producer({"bootstrap.servers": self.cluster.bootstrap, "enable.idempotence": True})
@@ -46,21 +47,28 @@ class SharingTools:
 
     def read(self, *words: str) -> list[str]:
         """Return the records that kafka-console-share-consumer prints."""
-        named = ("--topic", self.topic, "--group", self.group)
-        printed = self("console-share-consumer", *named, *words).splitlines()
-        return [line for line in printed if "Processed a total" not in line and "TimeoutException" not in line]
+        return _records_in(self(*self._consumer(), *words))
 
     def reading(self, *words: str) -> Future[list[str]]:
-        """Read in the background."""
-        return self._pool.submit(self.read, *words)
+        """Read in the background, in a JVM of its own."""
+        tools = JavaTools("4.2.0")
+        command = (*self._consumer(), "--bootstrap-server", self.cluster.bootstrap, *words)
+        return self._pool.submit(lambda: _records_in(tools.run(*command)))
 
     def close(self) -> None:
         self._pool.shutdown()
 
+    def _consumer(self) -> tuple[str, ...]:
+        return "console-share-consumer", "--topic", self.topic, "--group", self.group
+
+
+def _records_in(printed: str) -> list[str]:
+    return [line for line in printed.splitlines() if "Processed a total" not in line and "TimeoutException" not in line]
+
 
 @pytest.fixture
-def kafka(cluster: ThreeBrokers) -> Iterator[SharingTools]:
-    tools = SharingTools(cluster)
+def kafka(cluster: ThreeBrokers, shared_jvm: SharedJvm) -> Iterator[SharingTools]:
+    tools = SharingTools(cluster, shared_jvm)
     yield tools
     tools.close()
 
@@ -70,9 +78,7 @@ def test_share_consumer_survives_leader_crash_without_duplicates(kafka: SharingT
     kafka.write(0, 100)
     reading = kafka.reading("--max-messages", "200", "--timeout-ms", "60000")
     kept = [kafka.group, kafka.topic, "0", "100", "0"]
-    for _ in range(20):
-        if kept in kafka.groups("--describe", *group):
-            break
+    eventually(lambda: kept in kafka.groups("--describe", *group), timeout_s=TIMEOUT_S, pause_s=0.5)
     (header, (name, _, host, client, count, shown)) = kafka.groups("--describe", *group, "--members")
     assert header == ["GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "#PARTITIONS", "ASSIGNMENT"]
     assert (name, host, count, shown) == (kafka.group, "/127.0.0.1", "1", f"{kafka.topic}:0") and client

@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 from confluent_kafka import Producer
-from java_tools import JavaTools
+from java_tools import JavaTools, SharedJvm
 from tests.doubles.waiting import SOON_S
 from three_brokers import COORDINATOR_PARTITIONS, ThreeBrokers, leader_high_watermark
 
@@ -25,20 +25,25 @@ RECORDS = 100
 
 
 class Tools:
-    """Runs Kafka's tools against the test's cluster, optionally one of them in the background."""
+    """Runs Kafka's tools against the test's cluster."""
 
-    def __init__(self, cluster: ThreeBrokers) -> None:
+    def __init__(self, cluster: ThreeBrokers, jvm: SharedJvm) -> None:
         self.cluster = cluster
         self.pool = ThreadPoolExecutor(1)
-        self._tools = JavaTools("4.2.0")
+        self._jvm = jvm
 
     def __call__(self, tool: str, *words: str) -> str:
-        return self._tools.run(tool, "--bootstrap-server", self.cluster.bootstrap, *words)
+        self.cluster.until_committed()  # the tool may read the previous change from any broker
+        return self._jvm.run(tool, "--bootstrap-server", self.cluster.bootstrap, *words)
+
+    def start(self, tool: str, *words: str) -> Future[str]:
+        """Run a tool in the background, in a JVM of its own."""
+        return self.pool.submit(JavaTools("4.2.0").run, tool, "--bootstrap-server", self.cluster.bootstrap, *words)
 
 
 @pytest.fixture
-def kafka(cluster: ThreeBrokers) -> Iterator[Tools]:
-    tools = Tools(cluster)
+def kafka(cluster: ThreeBrokers, shared_jvm: SharedJvm) -> Iterator[Tools]:
+    tools = Tools(cluster, shared_jvm)
     yield tools
     tools.pool.shutdown()
 
@@ -57,7 +62,7 @@ def test_consumer_survives_coordinator_and_leader_crashes(kafka: Tools, protocol
     write(kafka.cluster, topic, 0)
     named = ("--topic", topic, "--group", group, "--from-beginning", "--max-messages", str(3 * RECORDS))
     options = ("--command-property", f"group.protocol={protocol}", "--timeout-ms", "60000")
-    reading = kafka.pool.submit(kafka, "console-consumer", *named, *options)
+    reading = kafka.start("console-consumer", *named, *options)
     offsets = TopicPartition("__consumer_offsets", key_hash(group) % COORDINATOR_PARTITIONS)
     kafka.cluster.until("the group has a coordinator", lambda now: offsets.topic in now.topics())
     for turn, partition in enumerate((offsets, TopicPartition(topic, 0)), start=1):
@@ -89,7 +94,7 @@ def test_transactions_v2_survive_coordinator_and_leader_crashes(kafka: Tools) ->
     count, topic, name = 30 * RECORDS, kafka.cluster.new_topic(), kafka.cluster.new_name()
     rate = ("--num-records", str(count), "--throughput", "200", "--payload-monotonic")
     transactional = ("--transactional-id", name, "--transaction-duration-ms", "50")
-    writing = kafka.pool.submit(kafka, "producer-perf-test", "--topic", topic, *rate, *transactional)
+    writing = kafka.start("producer-perf-test", "--topic", topic, *rate, *transactional)
     coordinator = TopicPartition("__transaction_state", key_hash(name) % 50)
     for partition in (coordinator, TopicPartition(topic, 0)):
         end = kafka.cluster.high_watermark(TopicPartition(topic, 0))
