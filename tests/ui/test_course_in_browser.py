@@ -135,7 +135,7 @@ def test_wrong_answer_opens_where_its_check_fails(page, visit):
     page.locator("#answer textarea").fill("min.insync.replicas=3")
     click(page, "Check answer")
     expect(page.locator("#grade")).to_contain_text("Not met: the producer keeps writing")
-    expect(page.locator("#grade")).to_contain_text("but rate(acked(p1)) was 0.")
+    expect(page.locator("#grade")).to_contain_text("acknowledged to p1 to be above 2, but it was 0.")
     page.wait_for_function("() => session.player.isComplete")
     expect(page.locator("#clock")).to_contain_text("14.0")
     expect(page.locator("#headline")).to_contain_text("rejects acks=all writes")
