@@ -107,6 +107,15 @@ def test_ordinary_result_fits_with_its_account_and_the_lanes_of_its_harm(text):
     assert "  billing reads " in printed and "  step-1 " in printed
 
 
+def test_only_a_long_result_omits_a_rejection_that_its_account_names():
+    result = result_of(ROLLING_RESTART)
+    other = "audit was sent NOT_ENOUGH_REPLICAS for Produce (once at 15.0s)"
+    printed = terminal_text(replace(result, obstacles=(*result.obstacles, other)))
+    assert "rejected Produce with NOT_ENOUGH_REPLICAS" in printed and other in printed
+    assert "shop was sent" not in printed
+    assert "shop was sent NOT_ENOUGH_REPLICAS" in terminal_text(result, verbose=True)
+
+
 def test_failed_condition_has_its_value_beside_it():
     assert "outage(shop) < 25s  → outage(shop) was " in terminal_text(result_of(PAUSED_LEADER))
 

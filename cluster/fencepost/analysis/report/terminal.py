@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account
 from fencepost.analysis.outages.outage import CLIENT_KINDS
+from fencepost.analysis.outages.queries.obstacles import rejection_text
 from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
@@ -90,8 +91,8 @@ def _head_lines(result: RunResult, verbose: bool) -> Iterator[str]:
 
 def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator[str]:
     accounts = [account for account in result.accounts if account.harm] if verbose else result.accounts[:1]
-    for account in accounts:
-        yield from account_lines(account, verbose=verbose, is_brief=is_brief)
+    told = [line for account in accounts for line in account_lines(account, verbose=verbose, is_brief=is_brief)]
+    yield from told
     if verbose:
         yield from (*wrapped("All events"), *timed_lines(result.moments)) if result.moments else ()
         yield from _outage_lines(result)
@@ -99,6 +100,8 @@ def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator
     if is_brief:
         untold = {records.client for records in result.given_up if not _is_told(records, accounts)}
         result = replace(result, given_up=tuple(records for records in result.given_up if records.client in untold))
+        rejections = _told_rejections(accounts, "\n".join(told))
+        result = replace(result, obstacles=tuple(one for one in result.obstacles if not one.startswith(rejections)))
     for sentence in (*record_sentences(result, verbose=verbose, is_brief=is_brief), *result.obstacles):
         yield from wrapped(sentence)
 
@@ -107,6 +110,13 @@ def _is_told(records: UnacknowledgedRecords, accounts: Sequence[Account]) -> boo
     """Whether an account ends with the error of some sends. If it is their only one, the summary has their number."""
     endings = (link for account in accounts for link in account.links if link.kind == "gave-up")
     return any(link.subject == records.client and link.events[0]["error"] == records.error for link in endings)
+
+
+def _told_rejections(accounts: Sequence[Account], text: str) -> tuple[str, ...]:
+    """Return the rejections whose error the accounts' text names. It omits those of the minor parts."""
+    events = (event for account in accounts for link in account.links for event in link.events)
+    failures = (event for event in events if event["kind"] == "RequestFailed")
+    return tuple(rejection_text(one["client"], one["api"], one["error"]) for one in failures if one["error"] in text)
 
 
 def _change_lines(result: RunResult, verbose: bool) -> list[str]:

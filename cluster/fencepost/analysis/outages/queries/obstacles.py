@@ -140,5 +140,10 @@ def obstacle_of(traced: Traced) -> str:
             return f"{shown(event.client)} could not log in: {shown(event.reason or event.error, 200)}"
         case RequestFailed(injected=False) if event.client not in OWN_CLIENTS:
             is_obstacle = event.error in _REJECTIONS or event.error.endswith("_AUTHORIZATION_FAILED")
-            return f"{shown(event.client)} was sent {event.error} for {event.api}" if is_obstacle else ""
+            return rejection_text(event.client, event.api, event.error) if is_obstacle else ""
     return ""
+
+
+def rejection_text(client: str, api: str, error: str) -> str:
+    """Return the words with which the obstacle of a rejected request begins."""
+    return f"{shown(client)} was sent {error} for {api}"
