@@ -198,6 +198,7 @@ def test_invalid_link_is_reported_and_the_simulator_keeps_working(page):
     assert run_job(page, "grade", {"query": query})["end"]["solved"]
 
 
+@pytest.mark.extended
 def test_job_without_progress_times_out_and_its_worker_is_ended(page):
     page.evaluate("""() => {
       const terminate = Worker.prototype.terminate;
@@ -208,6 +209,7 @@ def test_job_without_progress_times_out_and_its_worker_is_ended(page):
     page.wait_for_function("window.isTerminated")
 
 
+@pytest.mark.extended
 def test_playground_decodes_messages_in_the_browser(page, url):
     page.goto(f"{url}?playground=new#t=2&view=sequence")
     page.get_by_role("button", name="Fetch offset").first.click(timeout=240_000)

@@ -46,6 +46,7 @@ def test_topic_with_one_replica_fails_only_a_service_that_needs_it(tmp_path, arg
     assert verdict_of(report_of(tmp_path, *COPY, *options, "--", *COPIER, *arguments.split())) == verdict
 
 
+@pytest.mark.extended
 def test_limit_on_recovery_keeps_the_session_wait_and_names_it(tmp_path):
     report = report_of(tmp_path, *COPY, "--recovery", "3s", "--only", "sigkill-after-write", "--", *COPIER)
     assert verdict_of(report) == ("fail", ["member-timeout"])

@@ -91,6 +91,7 @@ def test_program_is_not_executed_without_allow_exec(tmp_path):
     assert not (tmp_path / "executed").exists()
 
 
+@pytest.mark.extended_except("avro")
 @pytest.mark.parametrize(
     ("arguments", "contract"),
     [
