@@ -235,7 +235,7 @@ def test_rate_is_unknown_if_scope_is_shorter_than_window() -> None:
         result = evaluated(f"{check}, between: [one, one.end]", history)
         assert (result.outcome, result.detail) == (
             "unknown",
-            "its scope was shorter than the 2.0s window of a rate. Lengthen it",
+            "its scope was shorter than the 2.0s that a rate spans. Lengthen it",
         )
 
 

@@ -30,7 +30,6 @@ def store(tmp_path):
         server.shutdown()
 
 
-@pytest.mark.extended
 @pytest.mark.parametrize("is_broken", [False, True], ids=["careful", "broken"])
 @pytest.mark.parametrize(
     ("schedule", "kind", "topics", "mistake", "cause"),
@@ -43,6 +42,7 @@ def store(tmp_path):
         ("write-errors-dead", "invalid-input", "dead", "unchecked", "delivery-error"),
     ],
 )
+@pytest.mark.extended_except("api-and-writes-sink-retry-unchecked-delivery-error-broken")
 def test_only_the_broken_error_path_fails(tmp_path, store, *, schedule, kind, topics, mistake, cause, is_broken):
     settings = {
         "sink": {"sink": "api"},

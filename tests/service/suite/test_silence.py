@@ -11,7 +11,7 @@ BATCHER = Path(__file__).with_name("services") / "batcher.py"
 
 
 @pytest.mark.live
-@pytest.mark.soak
+@pytest.mark.extended
 @pytest.mark.parametrize(("arguments", "kinds"), [([], []), (["--mistake"], ["held"])], ids=["correct", "mistake"])
 def test_only_a_batch_without_a_timer_is_held(tmp_path, arguments, kinds):
     def schedules(*options):

@@ -551,7 +551,7 @@ Fencepost:
   Condition:
     text: An expression about the cluster, such as `isr(orders-0).size == 3`.
   Contract:
-    text: A statement of which outputs are correct for a service's inputs. `fencepost test` checks it.
+    text: A statement of which outcomes are correct. The check `contract` derives it from the configuration, and `fencepost test` is given one for a service's outputs.
   Copier:
     text: A built-in client that copies one topic to another in transactions, as an exactly-once application does.
   Delivered, processed, repeated:
@@ -575,15 +575,13 @@ Fencepost:
   Held record:
     text: An output that a service writes only when more input arrives.
   History:
-    text: The events of one record, or the [calls of one client](../checks.md#histories), in order.
+    text: An ordered log of events. A result shows the history of a harmed record, and checks read [that of a client](../checks.md#histories).
   Hit:
     text: A message, request or disk operation that a fault affected.
   Inconclusive:
     text: Neither passed nor failed, because evidence is missing. Such a check has *no verdict*.
   Invariant:
     text: A named rule about a whole run, such as `no-lost-acks`.
-  Lane:
-    text: A [row on a result's time axis](results.md#lanes), for a step, a partition, a node or a client.
   Link:
     text: The traffic from one node or client to another, written `b1 -> b2`.
   Lower bound:
@@ -623,8 +621,6 @@ Fencepost:
     text: The time from a fault until a client or a service works again.
   Remark:
     text: A [note in a result](results.md#remarks) on what the run did not cover, or did differently from the scenario.
-  Remedy:
-    text: A setting that `--why` found to reduce a harm.
   Report:
     text: The HTML page of a result.
   Safeguards:

@@ -103,7 +103,7 @@ class Explanation:
     def rejected_clients(self) -> set[str]:
         """Return the clients that could not commit or met an obstacle, even if they kept working.
 
-        An obstacle is a failure that a result always names, such as a rejected login or a record that is too large.
+        An obstacle is a failure that a result names, such as a rejected login or a record that is too large.
         """
         return {
             getattr(traced.event, "client", traced.node)

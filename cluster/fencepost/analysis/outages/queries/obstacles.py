@@ -102,7 +102,7 @@ def _uncreated_topics(trace: Sequence[Traced], since_us: int) -> list[str]:
 def _summarize(events: Iterable[Traced], since_us: int, start_us: int) -> list[tuple[str, str]]:
     """Return the text of each obstacle, with a sentence that adds how often and from when it happened.
 
-    An obstacle is a failure that a result always names, such as a full disk. Those before `since_us` are left out, and
+    An obstacle is a failure that a result names, such as a full disk. Those before `since_us` are left out, and
     times count from `start_us`.
     """
     times_us: dict[str, list[int]] = {}
@@ -117,7 +117,7 @@ def _summarize(events: Iterable[Traced], since_us: int, start_us: int) -> list[t
 
 
 def obstacle_of(traced: Traced) -> str:
-    """Describe an event if it is a failure that a result always names, or else return an empty string.
+    """Describe an event if it is a failure that a result names, or else return an empty string.
 
     Errors that a fault has injected do not count, nor do the failed requests and logins of the lab's own clients.
     """

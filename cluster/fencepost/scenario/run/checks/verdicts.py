@@ -380,7 +380,7 @@ def _with_values(text: str, values: str) -> str:
 
 def _why_unseen(watch: Watch) -> str:
     if watch.expression.has_rate:
-        return f"its scope was shorter than the {seconds_text(RATE_WINDOW_US)} window of a rate. Lengthen it"
+        return f"its scope was shorter than the {seconds_text(RATE_WINDOW_US)} that a rate spans. Lengthen it"
     if watch.expression.waits and watch.check.moments:
         return "no evidence: no record was finished in its scope. Lengthen it, or check the names in the condition"
     return "no evidence: a value in the condition never existed. Check the names in it"
