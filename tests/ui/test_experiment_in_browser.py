@@ -139,7 +139,7 @@ def test_question_what_one_slow_broker_does(user: Experimenter, home: Path) -> N
     assert user.shown("Median latency")[0] == f"{usual_ms:.0f} ms"
 
 
-@pytest.mark.extended_except("run")
+@pytest.mark.extended
 @pytest.mark.parametrize("options", ["", "&vary=p1/linger.ms=0,5"], ids=["run", "sweep"])
 def test_short_run_shows_its_whole_wait(page: Page, url: str, home: Path, options: str) -> None:
     (home / "short.yaml").write_text(PAUSED_LEADER)

@@ -249,7 +249,7 @@ def test_no_view_overflows_the_viewport(
         assert page.evaluate("Math.max(document.documentElement.scrollWidth, main.scrollWidth)") <= width, view
 
 
-@pytest.mark.thorough
+@pytest.mark.extended
 def test_a_large_cluster_shows_its_one_offline_partition(page: Page, tmp_path: Path) -> None:
     trace = [Traced(0, f"b{node}", NodeStarted(node, ("broker",), f"r{node % 3}")) for node in range(1, 31)]
     for number in range(1000):
