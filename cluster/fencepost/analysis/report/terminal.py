@@ -91,8 +91,8 @@ def _head_lines(result: RunResult, verbose: bool) -> Iterator[str]:
 
 def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator[str]:
     accounts = [account for account in result.accounts if account.harm] if verbose else result.accounts[:1]
-    told = [line for account in accounts for line in account_lines(account, verbose=verbose, is_brief=is_brief)]
-    yield from told
+    printed = [line for account in accounts for line in account_lines(account, verbose=verbose, is_brief=is_brief)]
+    yield from printed
     if verbose:
         yield from (*wrapped("All events"), *timed_lines(result.moments)) if result.moments else ()
         yield from _outage_lines(result)
@@ -100,7 +100,7 @@ def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator
     if is_brief:
         untold = {records.client for records in result.given_up if not _is_told(records, accounts)}
         result = replace(result, given_up=tuple(records for records in result.given_up if records.client in untold))
-        rejections = _told_rejections(accounts, "\n".join(told))
+        rejections = _named_rejections(accounts, "\n".join(printed))
         result = replace(result, obstacles=tuple(one for one in result.obstacles if not one.startswith(rejections)))
     for sentence in (*record_sentences(result, verbose=verbose, is_brief=is_brief), *result.obstacles):
         yield from wrapped(sentence)
@@ -112,7 +112,7 @@ def _is_told(records: UnacknowledgedRecords, accounts: Sequence[Account]) -> boo
     return any(link.subject == records.client and link.events[0]["error"] == records.error for link in endings)
 
 
-def _told_rejections(accounts: Sequence[Account], text: str) -> tuple[str, ...]:
+def _named_rejections(accounts: Sequence[Account], text: str) -> tuple[str, ...]:
     """Return the rejections whose error the accounts' text names. It omits those of the minor parts."""
     events = (event for account in accounts for link in account.links for event in link.events)
     failures = (event for event in events if event["kind"] == "RequestFailed")
