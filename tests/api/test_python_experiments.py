@@ -5,7 +5,7 @@ import sys
 
 import pytest
 from tests.doubles.manual import DOCS
-from tests.scenario.sweep.sweep_runs import DOCUMENT
+from tests.scenario.study.sweep_runs import DOCUMENT
 
 import fencepost
 

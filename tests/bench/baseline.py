@@ -30,7 +30,8 @@ def programs() -> list[str]:
 def without_workers(program: str) -> list[str]:
     """Return the command that runs an installation in one process. The CPU time of workers would not be counted."""
     code = (
-        "from fencepost.scenario.explore import process_pool; process_pool._IS_IN_PROCESS = True;"
+        "import sys, fencepost.scenario.why.experiment;"  # the pool's package differs between releases
+        "next(m for name, m in sys.modules.items() if name.endswith('.process_pool'))._IS_IN_PROCESS = True;"
         "from fencepost.cli import main; main()"
     )
     return [str(Path(program).with_name("python")), "-c", code]

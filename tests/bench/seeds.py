@@ -228,7 +228,8 @@ def why_cost(program: Path) -> tuple[float, float]:
     """Return the cost of `--why` and of its run alone. The pool runs in this process, so that its time is counted."""
     command = ["run", "demo", "--variant", "acks-1"]
     script = (
-        "from fencepost.scenario.explore import process_pool; process_pool._IS_IN_PROCESS = True;"
+        "import sys, fencepost.scenario.why.experiment;"  # the pool's package differs between releases
+        "next(m for name, m in sys.modules.items() if name.endswith('.process_pool'))._IS_IN_PROCESS = True;"
         "from fencepost.cli import main; main()"
     )
     return _run([program.with_name("python"), "-c", script, *command, "--why"])[0], _run([program, *command])[0]

@@ -16,8 +16,8 @@ from fencepost.cli.show import print_error, say, show_lines, show_table
 from fencepost.lab.errors import LabError
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.scenario import ScenarioError, make_plan, read_document
-from fencepost.scenario.explore.process_pool import ProcessPool
-from fencepost.scenario.sweep.combinations import plan_sweep
+from fencepost.scenario.study.combinations import plan_sweep
+from fencepost.scenario.study.pools.process_pool import ProcessPool
 from fencepost.tools.records.record_source import report_error
 
 

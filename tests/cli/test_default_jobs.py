@@ -13,7 +13,7 @@ from fencepost.lab.errors import LabError
 
 @pytest.mark.parametrize(
     ("command", "function", "position"),
-    [("explore demo", "scenario.explore.pools.open_pool", 0), ("export site", "ui.course.site.write_course", 2)],
+    [("explore demo", "scenario.explore.search.open_pool", 0), ("export site", "ui.course.site.write_course", 2)],
 )
 def test_default_is_the_number_of_usable_cores(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, command: str, function: str, position: int

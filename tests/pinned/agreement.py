@@ -16,9 +16,9 @@ from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.terminal import counts_line
 from fencepost.analysis.report.variants import compare
-from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import MeasuredRun
+from fencepost.scenario.study.combinations import Combination, SweepPlan
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.runs import MeasuredRun
 
 STATED_COUNTS = {
     "lost": r"([\d,]+) of [\d,]+ [a-z ]+ (?:was|were) lost\.",

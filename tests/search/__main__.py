@@ -13,12 +13,13 @@ from tests.search.reach import printing_unreached
 from tests.search.settings import draw_layout
 from tests.search.swarm import fails_alike, scenario_of, try_scenario, try_seed
 
+from fencepost.runtime.worker_processes import usable_cores
 from fencepost.scenario import Document, ExploredSeeds, Failure, Trial, make_plan
 from fencepost.scenario.explore.budget import guarantees_of, keeps_guarantees
-from fencepost.scenario.explore.process_pool import ProcessPool, usable_cores
 from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.search import RUNS, SHRINKING_TRIES_MAX
 from fencepost.scenario.explore.shrink import shrink
+from fencepost.scenario.study.pools.process_pool import ProcessPool
 
 FIRST_UNSEARCHED = 26_001
 """Where a new checkout continues. Raise it after a search."""

@@ -19,9 +19,10 @@ from itertools import product
 
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.fault_catalogue import CATALOGUE, DAMAGES, FaultKind
+from fencepost.runtime.worker_processes import usable_cores
 from fencepost.scenario import Document, Trial, try_document
-from fencepost.scenario.explore.process_pool import ProcessPool, usable_cores
 from fencepost.scenario.explore.trial import crash_of
+from fencepost.scenario.study.pools.process_pool import ProcessPool
 
 NODES = {"brokers": ("b1", "b2", "b3"), "controllers": ("c1", "c2", "c3"), "combined": ("b1", "b2", "b3")}
 COUNTS = {"one": 1, "majority": 2, "all": 3}

@@ -6,16 +6,16 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from tests.scenario.sweep.sweep_runs import planned, results_with
+from tests.scenario.study.sweep_runs import planned, results_with
 from tests.ui.small_failures import SMALL_FAILURES
 
 from fencepost.analysis.report.check_findings import CheckFindings, checks_sentence
 from fencepost.scenario import read_document, run_in_simulation
-from fencepost.scenario.sweep.failure_cases import choose_failures
-from fencepost.scenario.sweep.failure_results import FailureResults
-from fencepost.scenario.sweep.failure_summary import failure_summary
-from fencepost.scenario.sweep.runs import MeasuredRun
-from fencepost.scenario.sweep.summary import sweep_summary
+from fencepost.scenario.study.failure_cases import choose_failures
+from fencepost.scenario.study.failure_results import FailureResults
+from fencepost.scenario.study.failure_summary import failure_summary
+from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.summary import sweep_summary
 from fencepost.ui.experiment.jobs import describe
 from fencepost.ui.runs.sources import Source
 

@@ -20,8 +20,6 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.runtime.worker import Worker, report_progress
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.explore.pools import open_pool
-from fencepost.scenario.explore.process_pool import worker_count
 from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.keys.failures import FAILURES, KINDS
 from fencepost.scenario.language.planning.plan import Plan
@@ -32,13 +30,15 @@ from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.library import scenario_file
 from fencepost.scenario.run.backends.launch import World, replay_command, require_backend, run_in
 from fencepost.scenario.run.output.records import records_of
-from fencepost.scenario.sweep.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
-from fencepost.scenario.sweep.failure_cases import ChosenFailures, choose_failures
-from fencepost.scenario.sweep.failure_results import FailureResults
-from fencepost.scenario.sweep.ranges import is_range
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.rounds import simulate_all
-from fencepost.scenario.sweep.variations import value_text, variations_of
+from fencepost.scenario.study.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
+from fencepost.scenario.study.failure_cases import ChosenFailures, choose_failures
+from fencepost.scenario.study.failure_results import FailureResults
+from fencepost.scenario.study.pools.choice import open_pool
+from fencepost.scenario.study.pools.process_pool import worker_count
+from fencepost.scenario.study.ranges.rounds import simulate_all
+from fencepost.scenario.study.ranges.values import is_range
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.variations import value_text, variations_of
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import TuneResult
 from fencepost.scenario.tune.running import Progress, run_search

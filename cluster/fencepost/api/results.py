@@ -15,9 +15,9 @@ from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.scenario.run.output.records import RecordRow
-from fencepost.scenario.sweep.failure_results import FailureResults
-from fencepost.scenario.sweep.page import notebook_html, save_sweep, sweep_text
-from fencepost.scenario.sweep.results import SweepResults
+from fencepost.scenario.study.failure_results import FailureResults
+from fencepost.scenario.study.page import notebook_html, save_sweep, sweep_text
+from fencepost.scenario.study.results import SweepResults
 from fencepost.scenario.tune.result import TuneResult
 from fencepost.scenario.tune.text import detail_lines, headline_lines
 

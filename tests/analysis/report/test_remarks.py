@@ -23,10 +23,10 @@ from fencepost.analysis.report.summary.of_table import comparison_summary
 from fencepost.api.results import Sweep
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.explore.trial import try_document, warnings_of
-from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import MeasuredRun
-from fencepost.scenario.sweep.summary import sweep_summary
+from fencepost.scenario.study.combinations import Combination, SweepPlan
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.summary import sweep_summary
 from fencepost.scenario.why import experiment as why
 from fencepost.scenario.why.findings import findings_of
 from fencepost.testing.html_report import render_report

@@ -14,8 +14,8 @@ from fencepost.analysis.report.result import Margin
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.sweep.failure_cases import choose_failures
-from fencepost.scenario.sweep.failure_results import LINES_MAX, FailureResults
+from fencepost.scenario.study.failure_cases import choose_failures
+from fencepost.scenario.study.failure_results import LINES_MAX, FailureResults
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.runs.sources import Source
 

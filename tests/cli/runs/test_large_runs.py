@@ -12,8 +12,8 @@ from fencepost.cli import exit_code_of
 from fencepost.cli.runs import run_estimate
 from fencepost.runtime.sim import run_simulation
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.sweep import runs
-from fencepost.scenario.sweep.combinations import Combination
+from fencepost.scenario.study import runs
+from fencepost.scenario.study.combinations import Combination
 
 SCENARIO = """
 lab: v2

@@ -17,12 +17,12 @@ import fencepost
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.verdicts import PASS
-from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.page import plot_svg
-from fencepost.scenario.sweep.plots import plots_of
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import MeasuredRun
-from fencepost.scenario.sweep.variations import Variation
+from fencepost.scenario.study.combinations import Combination, SweepPlan
+from fencepost.scenario.study.page import plot_svg
+from fencepost.scenario.study.plots import plots_of
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.variations import Variation
 
 HERE = Path(__file__).resolve().parent
 PLOTS = HERE.parents[2] / "docs" / "pictures" / "plots"

@@ -5,8 +5,8 @@ from tests.parity.experiments.draw_plots import REFERENCES
 
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.sweep.combinations import Combination, plan_sweep, stated_sweep
-from fencepost.scenario.sweep.runs import simulate
+from fencepost.scenario.study.combinations import Combination, plan_sweep, stated_sweep
+from fencepost.scenario.study.runs import simulate
 
 pytestmark = pytest.mark.thorough
 

@@ -18,10 +18,11 @@ from tests.scenario.explore.dask_workers import PATHS, dask
 from fencepost import LabError
 from fencepost.runtime.worker import Worker
 from fencepost.scenario import Failure, read_document
-from fencepost.scenario.explore import dask_pool
-from fencepost.scenario.sweep.combinations import plan_sweep
-from fencepost.scenario.sweep.rounds import simulate_all
-from fencepost.scenario.sweep.runs import simulate
+from fencepost.scenario.explore.search import SimulatedTrials
+from fencepost.scenario.study.combinations import plan_sweep
+from fencepost.scenario.study.pools import dask_pool
+from fencepost.scenario.study.ranges.rounds import simulate_all
+from fencepost.scenario.study.runs import simulate
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -109,4 +110,4 @@ def test_shrinking_on_workers_finds_the_first_document_that_fails_alike(schedule
         dask(stack, "distributed.cli.dask_worker", scheduler, "--nthreads", "1", "--no-nanny", *local)
         client.wait_for_workers(1, timeout=60)
         with dask_pool.DaskPool(scheduler) as pool:
-            assert pool.first_alike([passing, failing, failing], 1, Failure(("silent",))) == 1
+            assert SimulatedTrials(pool).first_alike([passing, failing, failing], 1, Failure(("silent",))) == 1

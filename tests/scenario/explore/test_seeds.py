@@ -8,7 +8,7 @@ from importlib.util import find_spec
 import pytest
 
 from fencepost.runtime.worker import Worker
-from fencepost.scenario.explore import process_pool
+from fencepost.scenario.study.pools import process_pool
 
 
 @pytest.mark.thorough

@@ -5,7 +5,7 @@ import pickle
 import pytest
 
 from fencepost import LabError
-from fencepost.scenario.explore import dask_subprocess
+from fencepost.scenario.study.pools import dask_subprocess
 
 pytestmark = pytest.mark.thorough
 

@@ -12,7 +12,7 @@ from fencepost.base.trace.events import StepFired
 from fencepost.base.trace.waits import WorkloadStarted
 from fencepost.lab.faults.instances import Application, Instances
 from fencepost.scenario import ScenarioError, make_plan, read_document
-from fencepost.scenario.sweep.combinations import stated_sweep
+from fencepost.scenario.study.combinations import stated_sweep
 from fencepost.scenario.why.changes import runnable
 from fencepost.scenario.why.harm import harm_of
 from fencepost.scenario.why.omissions import default_settings, omitted_clients

@@ -160,7 +160,7 @@ fencepost.cli.main()
 def test_ctrl_c_does_not_wait_for_running_trials() -> None:
     program = """
 import signal, threading, time
-from fencepost.scenario.explore.process_pool import ProcessPool
+from fencepost.scenario.study.pools.process_pool import ProcessPool
 
 if __name__ == "__main__":
     signal.signal(signal.SIGINT, signal.default_int_handler)  # ignored if the tests run as a background job

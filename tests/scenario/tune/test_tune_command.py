@@ -13,9 +13,9 @@ from fencepost.analysis.account.link import Config
 from fencepost.analysis.report.result import Margin
 from fencepost.cli.experiments import tune as tune_command
 from fencepost.scenario import ScenarioError, read_document
-from fencepost.scenario.explore import process_pool
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.sweep.variations import parse_variation
+from fencepost.scenario.study.pools import process_pool
+from fencepost.scenario.study.variations import parse_variation
 from fencepost.scenario.tune import problem as problem_module
 from fencepost.scenario.tune import trials
 from fencepost.scenario.tune.problem import Problem

@@ -7,7 +7,7 @@ from decimal import Decimal
 import pytest
 
 from fencepost.analysis.report.result import Margin
-from fencepost.scenario.sweep.ranges import parse_range
+from fencepost.scenario.study.ranges.values import parse_range
 from fencepost.scenario.tune.probing import CheckName
 from fencepost.scenario.tune.search import next_step
 from fencepost.scenario.tune.settings import FURTHER, LEAST, Choice, Move, Number, assignments_of

@@ -14,8 +14,8 @@ from tests.scenario.why.lossy_scenario import CLUSTER, ONE_OF_TWO
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.cli.runs.why_output import findings_text
 from fencepost.scenario import make_all_plans, make_plan, read_document, run_in_simulation
-from fencepost.scenario.explore import process_pool
 from fencepost.scenario.language.planning.step_jitter import jittered
+from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.why.experiment import Experiment, Observed, observe
 from fencepost.scenario.why.findings import findings_of
 from fencepost.scenario.why.variants import variants_text

@@ -10,8 +10,8 @@ from fencepost.analysis.account.link import Account, Config, Link
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.cli.runs.why_output import brief_text
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.explore import process_pool
 from fencepost.scenario.language.document import patched
+from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.why import omissions
 from fencepost.scenario.why.changes import Change, patch_of, runnable
 from fencepost.scenario.why.experiment import Experiment, Observed

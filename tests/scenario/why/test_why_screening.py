@@ -8,8 +8,8 @@ from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.cli.runs.why_output import WhyRequest, findings_text
 from fencepost.scenario import make_plan, read_document, run_in_simulation
-from fencepost.scenario.explore import process_pool
 from fencepost.scenario.language.document import patched
+from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.why.experiment import Experiment, Observed
 from fencepost.scenario.why.findings import findings_of
 from fencepost.scenario.why.harm import harm_of

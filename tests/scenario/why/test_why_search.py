@@ -9,7 +9,7 @@ from fencepost.analysis.account.link import Account, Config, Link
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.explore import process_pool
+from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.why.changes import Change, can_combine
 from fencepost.scenario.why.experiment import Experiment, Observed
 from fencepost.scenario.why.findings import findings_of

@@ -29,10 +29,11 @@ from collections.abc import Sequence
 
 from tests.search.orders.spaces import SPACES, try_case
 
+from fencepost.runtime.worker_processes import usable_cores
 from fencepost.scenario import ExploredSeeds, Trial
-from fencepost.scenario.explore.process_pool import ProcessPool, usable_cores
 from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.search import RUNS
+from fencepost.scenario.study.pools.process_pool import ProcessPool
 
 
 def save(space: str, number: int, trial: Trial) -> None:

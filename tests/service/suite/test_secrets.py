@@ -27,8 +27,8 @@ from fencepost.scenario.language.programs.secret_values import (
     with_secrets,
     without_secrets,
 )
-from fencepost.scenario.sweep.combinations import plan_sweep
-from fencepost.scenario.sweep.variations import parse_variation
+from fencepost.scenario.study.combinations import plan_sweep
+from fencepost.scenario.study.variations import parse_variation
 from fencepost.service.processes.logs import LogReader
 from fencepost.service.processes.masking import Mask
 from fencepost.service.recording.records import ServiceRecord

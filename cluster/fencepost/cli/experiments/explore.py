@@ -63,9 +63,7 @@ def explore(
     from fencepost.scenario import Exploration, ExploredSeeds, ScenarioError, make_plan
     from fencepost.scenario.explore.budget import schedules_of
     from fencepost.scenario.explore.omissions import omissions
-    from fencepost.scenario.explore.pools import open_pool
-    from fencepost.scenario.explore.process_pool import usable_cores
-    from fencepost.scenario.explore.search import ProgramTrials, TrialPool
+    from fencepost.scenario.explore.search import ProgramTrials, TrialPool, simulated_trials
     from fencepost.scenario.language.setting_names import with_setting
 
     if continues and first is not None:
@@ -102,7 +100,7 @@ def explore(
         if plan.execution is not None:
             pool, shrinking = ProgramTrials(plan.execution), False
         else:
-            pool = stack.push(open_pool(jobs or usable_cores(), scheduler))
+            pool = stack.enter_context(simulated_trials(jobs, scheduler))
         exploration = Exploration(document, pool, lambda seed: _replay(command, seed), is_hashing=as_json)
         reporter.explore(exploration, range(begin, begin + seeds), keep_going=keep_going, shrinking=shrinking)
     _print_warnings(reporter.trials, reporter.printed)

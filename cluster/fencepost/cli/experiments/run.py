@@ -35,7 +35,7 @@ from fencepost.runtime.collector import keep_existing_objects
 
 if TYPE_CHECKING:
     from fencepost.scenario import Document, World
-    from fencepost.scenario.sweep.failure_cases import ChosenFailures
+    from fencepost.scenario.study.failure_cases import ChosenFailures
 
 _EXAMPLE = "fencepost run demo --variant acks-1 --why"
 _EPILOG = f"{WHICH_COMMAND}\n\nExit codes: 0 as expected, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
@@ -283,9 +283,9 @@ def _chosen_failures(
 
     if not has_failures(document, overrides):
         return None
-    from fencepost.scenario.sweep.combinations import stated_sweep
-    from fencepost.scenario.sweep.failure_cases import choose_failures
-    from fencepost.scenario.sweep.variations import parse_variation
+    from fencepost.scenario.study.combinations import stated_sweep
+    from fencepost.scenario.study.failure_cases import choose_failures
+    from fencepost.scenario.study.variations import parse_variation
 
     stated = stated_sweep(make_plan(document, None, overrides)).variations if is_stated_sweep else ()
     return choose_failures(document, variant, overrides, backends, [*stated, *map(parse_variation, vary)])

@@ -62,7 +62,7 @@ def tune(
     from fencepost.lab.faults.parsing import duration_us
     from fencepost.scenario import ScenarioError
     from fencepost.scenario.language.programs.secret_values import saved_override
-    from fencepost.scenario.sweep.variations import parse_variation
+    from fencepost.scenario.study.variations import parse_variation
     from fencepost.scenario.tune.problem import Problem
     from fencepost.scenario.tune.running import run_search
     from fencepost.scenario.tune.text import summary_of

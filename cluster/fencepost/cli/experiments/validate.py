@@ -63,7 +63,7 @@ def _check_files(plans: Sequence[Plan]) -> None:
 
 def _check_sweep(plan: Plan) -> None:
     if plan.scenario.sweep is not None:
-        from fencepost.scenario.sweep.combinations import check_stated_sweep
+        from fencepost.scenario.study.combinations import check_stated_sweep
 
         check_stated_sweep(plan)
 

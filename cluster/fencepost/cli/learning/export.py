@@ -48,8 +48,8 @@ def export(
     """Write the lessons and exercises as a site that works from any web host, or from a folder."""
     from fencepost.course.notes import prepare_notes
     from fencepost.lab.text_files import read_text
+    from fencepost.runtime.worker_processes import usable_cores
     from fencepost.scenario import ScenarioError, make_all_plans, read_document
-    from fencepost.scenario.explore.process_pool import usable_cores
     from fencepost.ui.course.site import CourseLesson, write_course
     from fencepost.ui.runs.plans import require_contained
 

@@ -21,8 +21,8 @@ from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.single_run import Finished
 from fencepost.scenario import Plan
 from fencepost.scenario.language.programs.secret_values import saved_override
-from fencepost.scenario.sweep.failure_cases import ChosenFailures
-from fencepost.scenario.sweep.failure_results import FailureResults
+from fencepost.scenario.study.failure_cases import ChosenFailures
+from fencepost.scenario.study.failure_results import FailureResults
 
 _EARLY_LINES_MAX = 2
 _LOGGED_PARTS = 3
@@ -127,7 +127,7 @@ class FailuresRequest:
 
 def _add_table(saved: SavedRuns, results: FailureResults) -> None:
     from fencepost.analysis.report.html.page import Section
-    from fencepost.scenario.sweep.failure_summary import failure_summary
+    from fencepost.scenario.study.failure_summary import failure_summary
 
     summary = failure_summary(results, saved.source_of)
     if not all(row["runs"] for row in summary["rows"]):

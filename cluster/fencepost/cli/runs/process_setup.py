@@ -6,7 +6,7 @@ from __future__ import annotations
 def prepare() -> None:
     """Silence client logs and make SIGTERM clean up."""
     from fencepost.runtime.worker import silence_clients
-    from fencepost.scenario.explore.process_pool import handle_sigterm
+    from fencepost.runtime.worker_processes import handle_sigterm
 
     silence_clients()
     handle_sigterm()

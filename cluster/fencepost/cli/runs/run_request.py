@@ -26,9 +26,9 @@ from fencepost.cli.summary_file import prepare_summary, write_summary
 from fencepost.lab.output_files import require_new, require_places, require_replaceable
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, Plan, Run, World
-from fencepost.scenario.explore.process_pool import worker_count
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.run.backends.launch import replay_command, require_backend
+from fencepost.scenario.study.pools.process_pool import worker_count
 
 
 @dataclass(frozen=True)

@@ -12,11 +12,11 @@ from fencepost.analysis.report.markdown import Failure, MarkdownSummary
 from fencepost.analysis.report.variants import brief_table, name_of, remark_sentences
 from fencepost.analysis.verdicts import BY_EXIT_CODE, PASS
 from fencepost.analysis.wording import listed
-from fencepost.scenario.sweep.failure_results import FailureResults
-from fencepost.scenario.sweep.one_table import brief
-from fencepost.scenario.sweep.remarks import settings_of
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun
+from fencepost.scenario.study.failure_results import FailureResults
+from fencepost.scenario.study.one_table import brief
+from fencepost.scenario.study.remarks import settings_of
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.runs import CRASHED, MeasuredRun
 
 _PLACES = {
     "sim": "in the simulator",

@@ -29,15 +29,15 @@ from fencepost.cli.runs.screen import shown
 from fencepost.lab.errors import USAGE
 from fencepost.lab.output_files import require_folder
 from fencepost.scenario import Run, make_plan
-from fencepost.scenario.explore.pools import open_pool
-from fencepost.scenario.explore.process_pool import worker_count
-from fencepost.scenario.sweep.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
-from fencepost.scenario.sweep.distribution import worst_harm_text
-from fencepost.scenario.sweep.one_table import fitted
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.rounds import run_all, simulate_all
-from fencepost.scenario.sweep.runs import CRASHED, MeasuredRun
-from fencepost.scenario.sweep.variations import parse_variation
+from fencepost.scenario.study.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
+from fencepost.scenario.study.distribution import worst_harm_text
+from fencepost.scenario.study.one_table import fitted
+from fencepost.scenario.study.pools.choice import open_pool
+from fencepost.scenario.study.pools.process_pool import worker_count
+from fencepost.scenario.study.ranges.rounds import run_all, simulate_all
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.runs import CRASHED, MeasuredRun
+from fencepost.scenario.study.variations import parse_variation
 
 _REPLAYS_SHOWN_MAX = 4
 
@@ -84,7 +84,7 @@ class SweepRequest:
         if self.folder is None:
             self.request.require_files()
             return
-        from fencepost.scenario.sweep.page import SWEEP_FILES
+        from fencepost.scenario.study.page import SWEEP_FILES
 
         require_folder(self.folder, SWEEP_FILES)
         self.request.require_files(self.folder, SWEEP_FILES)
@@ -167,7 +167,7 @@ class SweepRequest:
         sys.stdout.flush()
 
     def _save(self, results: SweepResults) -> None:
-        from fencepost.scenario.sweep.page import save_sweep
+        from fencepost.scenario.study.page import save_sweep
 
         try:
             page = save_sweep(results, self.folder or default_folder(self.request.plans[0], "sweep"))

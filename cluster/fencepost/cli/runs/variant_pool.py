@@ -11,7 +11,7 @@ from fencepost.cli.runs.single_run import Finished, run_and_save
 from fencepost.lab.errors import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, ScenarioError, make_plan
-from fencepost.scenario.explore.pools import open_pool
+from fencepost.scenario.study.pools.choice import open_pool
 
 
 @dataclass(frozen=True)

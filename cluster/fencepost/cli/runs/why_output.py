@@ -19,8 +19,8 @@ from fencepost.analysis.wording import count
 from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.lab.output_files import create
+from fencepost.runtime.worker_processes import usable_cores
 from fencepost.scenario import Plan
-from fencepost.scenario.explore.process_pool import usable_cores
 from fencepost.scenario.why.experiment import RUNS_MAX, Experiment
 from fencepost.scenario.why.findings import Brief, Findings, MergedRow, Row, Section, findings_of
 from fencepost.scenario.why.ranking import Advice, by_advice

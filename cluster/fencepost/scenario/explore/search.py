@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from hashlib import blake2b
@@ -13,22 +14,24 @@ from typing import Protocol
 
 from fencepost.lab.output_files import free_path, write_own
 from fencepost.runtime.atomic_files import write_atomically
+from fencepost.runtime.worker_processes import usable_cores
 from fencepost.scenario.explore.budget import explored, guarantees_of, keeps_guarantees, schedules_of
 from fencepost.scenario.explore.reductions import REDUCTIONS, only_checks
 from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.shrink import shrink
-from fencepost.scenario.explore.trial import Failure, Trial, try_document
+from fencepost.scenario.explore.trial import Failure, Trial, fails_alike, try_document
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.program import Execution
 from fencepost.scenario.run.output.topic_file_copies import copy_patterns, with_copied_files
+from fencepost.scenario.study.pools.choice import Pool, open_pool
 
 SHRINKING_TRIES_MAX = 300
 RUNS = Path("runs")
 
 
 class TrialPool(Protocol):
-    """Runs trials, on this machine (`process_pool`) or on many (`dask_pool`)."""
+    """Runs the trials of an exploration."""
 
     @property
     def jobs(self) -> int:
@@ -39,6 +42,33 @@ class TrialPool(Protocol):
 
     def first_alike(self, documents: Sequence[Document], seed: int, failure: Failure) -> int | None:
         """Return the index of the first document that fails in the same way, or None."""
+
+
+@dataclass(frozen=True, slots=True)
+class SimulatedTrials:
+    """Simulates trials on the workers of a pool."""
+
+    pool: Pool
+
+    @property
+    def jobs(self) -> int:
+        """The number of concurrent trials."""
+        return self.pool.jobs
+
+    def tries(self, wanted: Iterable[tuple[Document, int, str, bool]]) -> Iterator[Trial]:
+        """Yield trials as they complete."""
+        return self.pool.map_unordered(try_document, wanted)
+
+    def first_alike(self, documents: Sequence[Document], seed: int, failure: Failure) -> int | None:
+        """Return the index of the first document that fails in the same way, or None."""
+        return self.pool.first_true(fails_alike, ((document, seed, failure) for document in documents))
+
+
+@contextmanager
+def simulated_trials(jobs: int | None, scheduler: str = "") -> Iterator[SimulatedTrials]:
+    """Start workers, by default one for each core, or connect to a scheduler. Raises LabError."""
+    with open_pool(jobs or usable_cores(), scheduler) as pool:
+        yield SimulatedTrials(pool)
 
 
 @dataclass(frozen=True, slots=True)

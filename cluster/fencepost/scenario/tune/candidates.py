@@ -19,8 +19,8 @@ from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.language.setting_values import stated_value
-from fencepost.scenario.sweep.ranges import ValueRange, parse_range
-from fencepost.scenario.sweep.variations import Variation, value_text
+from fencepost.scenario.study.ranges.values import ValueRange, parse_range
+from fencepost.scenario.study.variations import Variation, value_text
 from fencepost.scenario.tune.settings import CURE, FURTHER, LEAST, MAIN, STRUCTURAL, Assignments, Choice, Move, Number
 from fencepost.scenario.tune.trials import TuneTrial
 from fencepost.scenario.why.changes import Path

@@ -7,16 +7,16 @@ from functools import cache
 from itertools import combinations
 
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.explore.pools import Pool
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_all_plans, make_plan, standard_failures
 from fencepost.scenario.language.planning.what_if import WHAT_IF, describes_failure
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.run.backends.launch import require_backend
-from fencepost.scenario.sweep.combinations import COMBINATIONS_MAX, check_values
-from fencepost.scenario.sweep.search import CONFIRMING_SEEDS_MIN
-from fencepost.scenario.sweep.variations import Variation
+from fencepost.scenario.study.combinations import COMBINATIONS_MAX, check_values
+from fencepost.scenario.study.pools.choice import Pool
+from fencepost.scenario.study.ranges.search import CONFIRMING_SEEDS_MIN
+from fencepost.scenario.study.variations import Variation
 from fencepost.scenario.tune.candidates import Candidates
 from fencepost.scenario.tune.probing import Trials
 from fencepost.scenario.tune.search import Step, next_step

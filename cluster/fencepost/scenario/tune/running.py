@@ -8,8 +8,8 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.explore.pools import open_pool
-from fencepost.scenario.explore.process_pool import usable_cores
+from fencepost.runtime.worker_processes import usable_cores
+from fencepost.scenario.study.pools.choice import open_pool
 from fencepost.scenario.tune.probing import Trials
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import TuneResult, result_of

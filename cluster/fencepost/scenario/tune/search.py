@@ -17,7 +17,7 @@ from math import isclose
 from operator import attrgetter
 from typing import Literal, NamedTuple, Protocol
 
-from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
+from fencepost.scenario.study.ranges.search import PROBE_SEEDS, Window
 from fencepost.scenario.tune.probing import EARLY_SEEDS, CheckName, MissingTrialsError, Probe, Trials, in_parallel
 from fencepost.scenario.tune.repair import Advisor, Repair, Repaired, Trade
 from fencepost.scenario.tune.settings import Assignments, Configuration, Number, assignments_of, changed

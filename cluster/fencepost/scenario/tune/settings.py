@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import NamedTuple, TypeAlias
 
-from fencepost.scenario.sweep.ranges import ValueRange
+from fencepost.scenario.study.ranges.values import ValueRange
 
 Assignments: TypeAlias = tuple[str, ...]
 """Each is `NAME=VALUE`, as `--set` takes it."""

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from typing import NamedTuple
 
-from fencepost.scenario.sweep.search import PROBE_SEEDS, Window
+from fencepost.scenario.study.ranges.search import PROBE_SEEDS, Window
 from fencepost.scenario.tune.probing import Axis, CheckName, Edge, Probe, in_parallel, siblings_of
 from fencepost.scenario.tune.repair import Purpose, Trade
 from fencepost.scenario.tune.settings import LEAST, Configuration, Move, Number, Setting, changed

@@ -27,7 +27,6 @@ from fencepost.analysis.report.remarks import NOT_IN_WHY, Remark, merged_sentenc
 from fencepost.base.trace.faults import TimeSkipped
 from fencepost.base.trace.selection import select
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.explore.pools import Pool, open_pool
 from fencepost.scenario.explore.reductions import fewer_steps
 from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.language.document import Document, patched
@@ -37,6 +36,7 @@ from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.language.planning.step_jitter import exact_times_patch
 from fencepost.scenario.run.backends.trial import Crash, run_trial
 from fencepost.scenario.run.phases.runner import Run
+from fencepost.scenario.study.pools.choice import Pool, open_pool
 from fencepost.scenario.why import omissions, roles
 from fencepost.scenario.why.changes import Change, can_combine, combined, paths_of, runnable
 from fencepost.scenario.why.comparison import Baseline

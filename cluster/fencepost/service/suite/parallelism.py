@@ -6,7 +6,7 @@ import re
 
 import psutil
 
-from fencepost.scenario.explore.process_pool import usable_cores
+from fencepost.runtime.worker_processes import usable_cores
 from fencepost.scenario.language.programs.program import ANY_PORT, Program
 from fencepost.service.result import Profile
 from fencepost.service.running.config_files import read_templates

@@ -10,7 +10,7 @@ from fencepost.scenario import ScenarioError
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.run.backends.launch import replay_command
-from fencepost.scenario.sweep.combinations import Combination
+from fencepost.scenario.study.combinations import Combination
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.scenario_text import dumped
 

@@ -8,9 +8,9 @@ from functools import partial
 from typing import Any
 
 from fencepost.analysis.report.csv_rows import write_csv
-from fencepost.scenario.explore.process_pool import ProcessPool
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.rounds import simulate_all
+from fencepost.scenario.study.pools.process_pool import ProcessPool
+from fencepost.scenario.study.ranges.rounds import simulate_all
+from fencepost.scenario.study.results import SweepResults
 from fencepost.ui.experiment.commands import replay_of
 from fencepost.ui.experiment.draft import open_draft
 from fencepost.ui.runs.sources import parse_source

@@ -27,7 +27,7 @@ from fencepost.scenario.language.keys.field_types import IDENTIFIER
 from fencepost.scenario.language.planning.failure_documents import sets_failures, with_long_form
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.setting_names import full_paths, with_setting
-from fencepost.scenario.sweep.combinations import (
+from fencepost.scenario.study.combinations import (
     Combination,
     StatedSweep,
     SweepPlan,
@@ -35,8 +35,8 @@ from fencepost.scenario.sweep.combinations import (
     plan_sweep,
     stated_sweep,
 )
-from fencepost.scenario.sweep.failure_cases import ChosenFailures, choose_failures
-from fencepost.scenario.sweep.variations import Variation, parse_variation
+from fencepost.scenario.study.failure_cases import ChosenFailures, choose_failures
+from fencepost.scenario.study.variations import Variation, parse_variation
 from fencepost.ui.experiment.scenario_text import dumped, is_scenario, rewritten
 from fencepost.ui.runs.plans import (
     as_what_if,

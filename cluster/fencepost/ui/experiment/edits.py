@@ -14,8 +14,8 @@ from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.planning.failure_documents import sets_failures
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.planning.what_if import WHAT_IF
-from fencepost.scenario.sweep.ranges import is_range
-from fencepost.scenario.sweep.variations import Variation
+from fencepost.scenario.study.ranges.values import is_range
+from fencepost.scenario.study.variations import Variation
 from fencepost.ui.experiment.checks import check_limits, with_limit
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.faults import free_id, new_step

@@ -9,15 +9,15 @@ from fencepost.analysis.report import RunResult
 from fencepost.analysis.verdicts import FAIL
 from fencepost.lab.errors import COULD_NOT_START, LabError
 from fencepost.scenario import Document, make_plan
-from fencepost.scenario.explore.pools import Pool
 from fencepost.scenario.language.keys.failures import FAILURES, as_mapping
 from fencepost.scenario.run.backends.trial import Crash, run_trial
-from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.failure_cases import ChosenFailures
-from fencepost.scenario.sweep.failure_results import FailureResults
-from fencepost.scenario.sweep.failure_summary import failure_summary
-from fencepost.scenario.sweep.runs import MeasuredRun
-from fencepost.scenario.sweep.summary import options_of
+from fencepost.scenario.study.combinations import Combination, SweepPlan
+from fencepost.scenario.study.failure_cases import ChosenFailures
+from fencepost.scenario.study.failure_results import FailureResults
+from fencepost.scenario.study.failure_summary import failure_summary
+from fencepost.scenario.study.pools.choice import Pool
+from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.summary import options_of
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.scenario_text import one_value
 

@@ -19,10 +19,10 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import ScenarioError, line_of
-from fencepost.scenario.explore.process_pool import ProcessPool, worker_count
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.rounds import simulate_all
-from fencepost.scenario.sweep.summary import sweep_summary
+from fencepost.scenario.study.pools.process_pool import ProcessPool, worker_count
+from fencepost.scenario.study.ranges.rounds import simulate_all
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.summary import sweep_summary
 from fencepost.ui.experiment.checks import offered_checks
 from fencepost.ui.experiment.commands import command_of, replay_of, scenario_file
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 
 from fencepost.scenario import ScenarioError, make_all_plans
-from fencepost.scenario.sweep.combinations import check_stated_sweep
+from fencepost.scenario.study.combinations import check_stated_sweep
 from fencepost.ui.experiment.checks import late_windows, unknown_groups
 from fencepost.ui.experiment.draft import ExperimentDraft
 

@@ -13,7 +13,7 @@ import yaml
 from fencepost.scenario import Document, ScenarioError, read_document
 from fencepost.scenario.language.default_ids import default_id
 from fencepost.scenario.language.document import read_mapping, read_value
-from fencepost.scenario.sweep.variations import parse_variation
+from fencepost.scenario.study.variations import parse_variation
 
 _VERSION_KEY = re.compile(r"""(?:^|[{,])[ \t]*["']?lab["']?\s*:\s*["']?v\d""", re.MULTILINE)
 

@@ -22,7 +22,7 @@ from fencepost.scenario.language.keys.scenario import Scenario
 from fencepost.scenario.language.keys.steps import FullStep
 from fencepost.scenario.language.setting_names import setting_paths
 from fencepost.scenario.language.setting_values import known_values, stated_value
-from fencepost.scenario.sweep.variations import override_warning
+from fencepost.scenario.study.variations import override_warning
 from fencepost.ui.experiment.scenario_text import one_value
 
 _MIN_ISR = "min.insync.replicas"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from fencepost.runtime.worker_processes import usable_cores
 from fencepost.scenario import run_in_simulation
-from fencepost.scenario.explore.process_pool import usable_cores
 from fencepost.scenario.why.experiment import Experiment
 from fencepost.scenario.why.findings import findings_of, suggested_check
 from fencepost.scenario.why.variants import variants_text

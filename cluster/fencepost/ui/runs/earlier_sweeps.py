@@ -16,11 +16,11 @@ from fencepost.analysis.report.figures.definitions import figure_named
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.scenario import read_document
 from fencepost.scenario.run.output.run_folder import REPORT
-from fencepost.scenario.sweep.combinations import Combination, SweepPlan
-from fencepost.scenario.sweep.results import SweepResults
-from fencepost.scenario.sweep.runs import MeasuredRun
-from fencepost.scenario.sweep.summary import sweep_summary
-from fencepost.scenario.sweep.variations import Variation
+from fencepost.scenario.study.combinations import Combination, SweepPlan
+from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.summary import sweep_summary
+from fencepost.scenario.study.variations import Variation
 
 _OTHER_COLUMNS = ("variant", "seed", "verdict", "problem", "replay", "lower_bounds")
 _ALWAYS_HARM = ("lost", "skipped", "aborted", "reordered", "duplicates", "repeated")

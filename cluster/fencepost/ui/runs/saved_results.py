@@ -13,7 +13,7 @@ from fencepost.analysis.report.summary.of_table import comparison_summary, led_b
 from fencepost.base.release import __version__
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.run.output.run_folder import SUMMARY_FILE
-from fencepost.scenario.sweep.summary import rerun_note
+from fencepost.scenario.study.summary import rerun_note
 from fencepost.ui.runs.earlier_runs import restored_result
 from fencepost.ui.runs.earlier_sweeps import restored_sweep
 

@@ -1,4 +1,4 @@
-// What analysis/report/summary and scenario/sweep/summary.py send. Times are seconds since the faults began.
+// What analysis/report/summary and scenario/study/summary.py send. Times are seconds since the faults began.
 
 type Harm = {
   kind:

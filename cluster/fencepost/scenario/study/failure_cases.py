@@ -1,0 +1,101 @@
+"""Chooses the variants that a command runs for a scenario with `failures`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.failures import KINDS
+from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.planner import make_plan, standard_failures, with_failures
+from fencepost.scenario.language.planning.standard_failures import FailureCase
+from fencepost.scenario.language.setting_names import full_paths
+from fencepost.scenario.study.variations import Variation
+
+
+@dataclass(frozen=True)
+class ChosenFailures:
+    """The plan of each case, and then of the scenario's own variants. `left_out` has the reason for each other kind."""
+
+    plans: Sequence[Plan]
+    cases: Mapping[str, FailureCase]
+    left_out: Mapping[str, str]
+
+    def row_of(self, variant: str | None) -> str:
+        """Return the kind of a case, or the name of another variant."""
+        name = variant or ""
+        return self.cases[name].kind if name in self.cases else name
+
+    def lags(self, variant: str | None) -> bool:
+        """Whether a variant is a case that judges no waits."""
+        case = self.cases.get(variant or "")
+        return case is not None and case.lags
+
+
+def choose_failures(
+    document: Document,
+    variant: str | None,
+    overrides: tuple[str, ...],
+    backends: Sequence[str],
+    variations: Sequence[Variation] = (),
+) -> ChosenFailures | None:
+    """Return what to run, or None unless the scenario has `failures` and `variant` is missing or is one of its kinds.
+
+    Raises ScenarioError.
+    """
+    if variant is not None and variant not in KINDS:
+        return None
+    failures = standard_failures(document, overrides)
+    if not failures.cases:
+        return None
+    names = list(with_failures(document, overrides)["variants"])
+    if variant in names:
+        return None
+    own = names[len(failures.cases) :] if variant is None else []
+    varies_acks = any(variation.name.rpartition("/")[2] == "acks" for variation in variations)
+    cases = [*failures.cases, *(failures.spare_cases if varies_acks else ())]
+    left_out: dict[str, str] = {
+        str(kind): reason for kind, reason in failures.left_out.items() if variant in (None, kind)
+    }
+    cases = [case for case in cases if variant in (None, case.kind)]
+    if not cases:
+        raise ScenarioError(
+            [f"the scenario has no case of {variant}: {left_out.get(variant or '', '`failures` omits it')}"]
+        )
+    plans = [make_plan(document, name, overrides) for name in (*(case.name for case in cases), *own)]
+    by_name = {case.name: case for case in cases}
+    _require_same_cases(document, overrides, plans[0], variations)
+    if variant is None and failures.is_all:
+        lacking = {by_name[name].kind: reason for name, reason in _lacking(plans[: len(cases)], backends).items()}
+        plans = [plan for plan in plans if plan.variant in own or by_name[plan.variant or ""].kind not in lacking]
+        left_out.update(lacking.items())
+    return ChosenFailures(plans, by_name, left_out)
+
+
+def _lacking(plans: Sequence[Plan], backends: Sequence[str]) -> dict[str, str]:
+    """Return the reason for each case whose failure one of the backends cannot inject."""
+    return {
+        plan.variant or "": f"not available on {backend}"
+        for plan in plans
+        for backend in backends
+        if BY_VERB[plan.failure_step.verb].why_lacking(backend, ())
+    }
+
+
+def _require_same_cases(
+    document: Document, overrides: tuple[str, ...], plan: Plan, variations: Sequence[Variation]
+) -> None:
+    """Every row of a sweep has the same variants, so a value that needs a further case would not be tested by it."""
+    base = standard_failures(document, overrides)
+    known = {case.name for case in (*base.cases, *base.spare_cases)}
+    for variation in variations:
+        if variation.has_range or variation.name.strip("/").startswith("failures/"):
+            continue
+        for value in variation.values:
+            changed = (*overrides, *(f"{path}={value}" for path in full_paths(variation.name, plan.document)))
+            if further := [case.name for case in standard_failures(document, changed).cases if case.name not in known]:
+                problem = f"with {variation.name}={value}, `failures` has a further case, {further[0]}"
+                raise ScenarioError([f"{problem}: try that value with --set, or choose one case with --variant"])
