@@ -8,6 +8,7 @@ import shlex
 from contextlib import contextmanager
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 import typer
@@ -16,13 +17,14 @@ from tests.cli.in_process import run_in_process
 import fencepost
 from fencepost.cli import _module
 from fencepost.cli.command_list import SECTIONS
+from fencepost.cli.runs import single_run
 from fencepost.course.assignments.catalogue import ASSIGNMENTS
 from fencepost.course.progress import save_answer
 from fencepost.lab import LabError, numbered_cluster, output_files
 from fencepost.lab.output_files import (
     MANIFEST,
-    backup,
     free_path,
+    replacing,
     require_own,
     safe_name,
     write_own,
@@ -290,10 +292,83 @@ def test_export_writes_nothing_until_every_lesson_is_recorded(project, monkeypat
     assert_rejected_without_change(project, command, "cannot be run")
 
 
+EARLIER = "of the earlier run"
+REPEATED = [
+    "run mine.yaml --report out",
+    "run variants.yaml --all-variants --jobs 1 --report out",
+    "run mine.yaml --vary acks=1,all --jobs 1 --report out",
+    "run failures.yaml --variant broker-crash --jobs 1 --report out",
+    "learn acks-1-loses --answer 1 --report out",
+    f"test {SERVICE} --report out -- true",
+]
+
+
+@pytest.fixture
+def with_result(project):
+    """A project whose folder `out` has an earlier result, and a file of the user's."""
+    scenario = SCENARIO.replace("duration: 1s", "failures: [broker-crash]")
+    (project / "failures.yaml").write_text(scenario + "expect: [{finally: no-lost-acks}]\n")
+    for name in ("report.html", "junit.xml", "result.json"):
+        write_own(project / "out" / name, EARLIER)
+    (project / "out/drawing.svg").write_text("mine")
+    return project
+
+
+def assert_no_earlier_result(project):
+    assert EARLIER.encode() not in contents(project).values()
+    assert (project / "out/drawing.svg").read_text() == "mine"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("command", REPEATED)
+def test_earlier_result_is_gone_before_the_work_starts(with_result, monkeypatch, command):
+    is_gone = []
+
+    def interrupt(*_, **__):
+        is_gone.append(EARLIER.encode() not in contents(with_result).values())
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(single_run, "run_in", interrupt)
+    monkeypatch.setattr("fencepost.cli.runs.sweep_output.open_pool", interrupt)
+    monkeypatch.setattr(SuiteRunner, "_run_all", interrupt)
+    done = run(with_result, command)
+    assert (done.returncode, is_gone) == (130, [True]), done.stderr
+    assert "report.html" not in done.stdout + done.stderr
+    assert_no_earlier_result(with_result)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("full", ["TemporaryFile", "TemporaryDirectory"])
+@pytest.mark.parametrize("command", REPEATED)
+def test_full_disk_leaves_no_earlier_result(with_result, monkeypatch, command, full):
+    def no_space(**_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(output_files, "tempfile", SimpleNamespace(**vars(output_files.tempfile) | {full: no_space}))
+    done = run(with_result, command)
+    assert done.returncode == 4 and "No space left" in done.stderr and "report.html" not in done.stderr
+    assert_no_earlier_result(with_result)
+
+
+@pytest.mark.thorough
+def test_interrupt_leaves_no_earlier_records(project, monkeypatch):
+    command = "run mine.yaml --no-report --records records.csv"
+    assert run(project, command).returncode == 0
+    monkeypatch.setattr(single_run, "run_in", Mock(side_effect=KeyboardInterrupt))
+    assert run(project, command).returncode == 130
+    assert (project / "records.csv").read_text() == ""
+
+
+@pytest.mark.thorough
+def test_rejected_run_keeps_the_earlier_records(with_records):
+    assert run(with_records, "run mine.yaml --no-report --records a.csv").returncode == 0
+    assert_rejected_without_change(with_records, "run broken.yaml --variant more --no-report --records a.csv", "broken")
+
+
 def test_restored_folder_keeps_what_the_user_wrote_meanwhile(tmp_path):
     for name in ("a.log", "b.log"):
         write_own(tmp_path / name, "earlier")
-    with backup(tmp_path, ["*.log"]) as restore:
+    with replacing(tmp_path, ["*.log"]) as restore:
         for name in ("a.log", "c.log"):
             write_own(tmp_path / name, "later")
         for name in ("b.log", "d.log"):

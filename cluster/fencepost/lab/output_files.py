@@ -8,8 +8,10 @@ a rejected command has changed nothing. There are four kinds of output:
     A Markdown file that the user names    `require_signed`, and then `write_signed`
     A file that the user will edit         `require_new`, and then `create`
 
-`require_places` checks that named files can be written, and that no two outputs collide. Where a mistake in the input
-can show after the first write, `backup` restores the folder.
+`require_places` checks that named files can be written, and that no two outputs collide.
+
+An earlier result must not pass for this command's, however the command ends. So work that leads to a verdict runs
+inside `replacing` or `replacing_named`, which remove that result first, and restore it only if the input is rejected.
 
 Each folder has a manifest with the checksums of the files that Fencepost wrote there. Any other file is the user's,
 including one that was edited since. `text_files` knows which files the command reads.
@@ -25,7 +27,7 @@ import shutil
 import tempfile
 import zlib
 from collections.abc import Callable, Collection, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from fnmatch import fnmatchcase
 from itertools import count, takewhile
 from pathlib import Path
@@ -57,13 +59,21 @@ _SIGNATURE = "<!-- Written by Fencepost, which replaces this file unless it is e
 def require_folder(folder: Path, patterns: Collection[str]) -> None:
     """Check that the files which match some patterns may be replaced, and can be written. Raises OSError too."""
     require_own(folder, patterns)
+    _require_writable(folder, patterns)
+    _require_room(folder, patterns)
+
+
+def _require_writable(folder: Path, patterns: Collection[str]) -> None:
+    for path in filter(_is_replaceable, _matches(folder, patterns)):
+        with _writable(path, COULD_NOT_START):
+            path.open("ab").close()
+
+
+def _require_room(folder: Path, patterns: Collection[str]) -> None:
     nearest = next(filter(Path.exists, (folder, *folder.parents)))
     for parent in (nearest, *_matches(folder, _parents(patterns))):
         with _writable(parent, COULD_NOT_START):
             _try_writing_in(parent)
-    for path in _matches(folder, patterns):
-        with _writable(path, COULD_NOT_START):
-            path.open("ab").close()
 
 
 def require_own(folder: Path, patterns: Iterable[str]) -> None:
@@ -100,12 +110,56 @@ def require_places(files: Iterable[Path | None], folder: Path | None = None, pat
             require_folder_of(path)
 
 
-@contextmanager
-def backup(folder: Path, patterns: Collection[str]) -> Iterator[Callable[[], None]]:
-    """Copy Fencepost's files that match some patterns, and yield a function that restores the folder.
+def is_usage_error(error: Exception) -> bool:
+    """Whether an error rejects the command's input."""
+    return isinstance(error, LabError) and error.exit_code == USAGE
 
-    That function keeps any file that the user has written or edited in the meantime. Raises OSError.
+
+@contextmanager
+def replacing(
+    folder: Path, patterns: Collection[str], is_rejection: Callable[[Exception], bool] = is_usage_error
+) -> Iterator[Callable[[], None]]:
+    """Remove Fencepost's files that match some patterns, and check that new ones can be written. Raises OSError too.
+
+    If the block ends with a rejection, or calls the function that this yields, the folder is restored. That keeps any
+    file that the user has written or edited in the meantime.
     """
+    _require_writable(folder, patterns)
+    with ExitStack() as stack:
+        try:
+            restore = stack.enter_context(_backup(folder, patterns))
+        finally:  # a full disk has no room for the backup
+            with _writable(folder, COULD_NOT_START):
+                remove_own(folder, patterns)
+        _require_room(folder, patterns)
+        try:
+            yield restore
+        except Exception as error:
+            if is_rejection(error):
+                restore()
+            raise
+
+
+@contextmanager
+def replacing_named(path: Path | None, is_rejection: Callable[[Exception], bool] = is_usage_error) -> Iterator[None]:
+    """Empty a file that `require_replaceable` has accepted, and restore it if the block ends with a rejection."""
+    if path is None or not path.is_file():
+        yield
+        return
+    with _writable(path):
+        earlier = path.read_bytes()
+        path.write_bytes(b"")
+    try:
+        yield
+    except Exception as error:
+        if is_rejection(error) and path.is_file() and path.stat().st_size == 0:
+            path.write_bytes(earlier)
+        raise
+
+
+@contextmanager
+def _backup(folder: Path, patterns: Collection[str]) -> Iterator[Callable[[], None]]:
+    """Copy Fencepost's files that match some patterns, and yield a function that restores the folder."""
     parents = _parents(patterns)
     manifests = [f"{parent}/{name}" for parent in parents for name in (MANIFEST, _HIDDEN_MANIFEST)]
     earlier_files = [*filter(_is_replaceable, _matches(folder, patterns)), *_matches(folder, manifests)]

@@ -24,7 +24,7 @@ from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.cli.summary_file import SummaryCommand, SummaryOption, prepare_summary, write_summary
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import backup, create, require_folder, require_new, require_places
+from fencepost.lab.output_files import create, replacing, require_folder, require_new, require_own, require_places
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.programs.secret_values import from_environment, referring, saved_program
 from fencepost.scenario.language.programs.service_settings import FILE_NAME
@@ -173,23 +173,18 @@ def test(
     unselected = [schedule.name for schedule in available if schedule.name not in selected_names]
     directory = values.get("report") or Path("runs", service.name, f"{time.strftime('%Y%m%d-%H%M%S')}-{os.getpid()}")
     patterns = _require_outputs(service, selected, directory, summary, contract_file)
-    with backup(directory, patterns) as restore:
-        try:
-            report = _run(
-                service,
-                selected,
-                repeated,
-                unselected=unselected,
-                is_quick=settings.is_quick,
-                excluded=schedules.excluded_names(available, values.get("skip", ())),
-                jobs=jobs,
-                directory=directory,
-                as_json=as_json,
-            )
-        except LabError as error:
-            if error.exit_code == USAGE:  # some mistakes show only in the baseline, such as an input without an ID
-                restore()
-            raise
+    with replacing(directory, patterns):  # some mistakes show only in the baseline, such as an input without an ID
+        report = _run(
+            service,
+            selected,
+            repeated,
+            unselected=unselected,
+            is_quick=settings.is_quick,
+            excluded=schedules.excluded_names(available, values.get("skip", ())),
+            jobs=jobs,
+            directory=directory,
+            as_json=as_json,
+        )
     arguments = [*cluster_flags, *config_flags, *repeatable_flags(flags, refer, selects=True)]
     arguments += ["--", *saved_program(service.client)["run"]] if command else []
     _summarize(summary, report, arguments, service.client)
@@ -207,7 +202,7 @@ def _require_outputs(
     from fencepost.service.suite.runner import suite_patterns
 
     patterns = suite_patterns(service, directory, selected)
-    require_folder(directory, patterns)
+    require_own(directory, patterns)
     require_places([contract_file, summary], directory, patterns)
     prepare_summary(summary, directory)
     return patterns
@@ -280,7 +275,7 @@ def _run(
         first = selected[0]
         outcomes[first.name] = ScheduleOutcome(first.name, first.description, ServiceResult(inconclusive=str(error)))
         raise
-    finally:  # an earlier test's green report must not survive an error or an interrupt
+    finally:  # an error or an interrupt gets a report too
         screen.clear()
         report = SuiteReport(
             service.name,

@@ -105,7 +105,8 @@ def _summary(document: Document, exercise: Exercise, graded: Grade, report: Path
         lines += wrapped(text, "  ")
     if report is not None:
         kept = SavedRuns.of(None if report == Path("runs") else report, plan, graded.seed, has_variants=False)
-        run_and_save("sim", plan, graded.seed, "", kept)
+        with kept.replacing_earlier():
+            run_and_save("sim", plan, graded.seed, "", kept)
         lines.append(f"Report: {kept.write()}")
     return lines
 

@@ -15,7 +15,7 @@ import shlex
 import string
 import sys
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -271,6 +271,12 @@ class _LessonSession:
         predicted = self._ask() if self._takes_lesson() else None
         if not no_report:
             self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
+        with nullcontext() if self._kept is None else self._kept.replacing_earlier():
+            self._show_runs(predicted)
+        if self.code:  # a PASS would read as a grade for the prediction
+            print(BY_EXIT_CODE[self.code].closing_line("a run did not show what the lesson describes."))
+
+    def _show_runs(self, predicted: str | None) -> None:
         if predicted is None:
             for name in self._variants or ():
                 self._show_alone(name)
@@ -283,8 +289,6 @@ class _LessonSession:
         if self._question is not None:
             evidence = self._question.evidence[0]
             self._show_alone(evidence.variant, [self._question.moment_of(evidence)])
-        if self.code:  # a PASS would read as a grade for the prediction
-            print(BY_EXIT_CODE[self.code].closing_line("a run did not show what the lesson describes."))
 
     @property
     def _heading(self) -> str:

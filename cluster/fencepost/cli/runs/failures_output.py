@@ -53,7 +53,7 @@ class FailuresRequest:
         request, results = self.request, FailureResults(self.chosen, self.seeds)
         runs = [(plan, request.seed_of(plan) + number) for number in range(self.seeds) for plan in request.plans]
         typer.echo(f"Trying {count(len(request.plans), 'case')} on {count(self.seeds, 'seed')}.", err=True)
-        try:
+        with request.writing_outputs(saved):
             try:
                 # A simulation can be repeated, so only the runs worth looking at are saved, afterwards.
                 kept = None if self._is_simulated else saved
@@ -72,9 +72,6 @@ class FailuresRequest:
                 report_import(request.plans[0], self._finished, saved, as_json=self.as_json, verbose=verbose)
             if self.explain is not None:
                 self.explain(self._run_of(results.worst_run())[0], results.worst_run(), saved)
-        finally:
-            if saved is not None:
-                saved.finish()
         self._close(results)
         return results.verdict.exit_code
 

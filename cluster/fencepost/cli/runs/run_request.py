@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 import shlex
-from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import nullcontext
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -18,12 +18,12 @@ from fencepost.analysis.report.terminal import closing_line
 from fencepost.analysis.verdicts import FAIL
 from fencepost.cli.runs.consent import consent_options
 from fencepost.cli.runs.result_output import ResultOutput
-from fencepost.cli.runs.saved_runs import SavedRuns, log_folder
+from fencepost.cli.runs.saved_runs import SavedRuns, is_rejection, log_folder
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.single_run import Finished, run_and_save, worst_exit_code
 from fencepost.cli.runs.variant_pool import VariantJob, run_on_pool
 from fencepost.cli.summary_file import prepare_summary, write_summary
-from fencepost.lab.output_files import require_new, require_places, require_replaceable
+from fencepost.lab.output_files import replacing_named, require_new, require_places, require_replaceable
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Document, Plan, Run, World
 from fencepost.scenario.language.programs.secret_values import saved_override
@@ -86,6 +86,19 @@ class RunRequest:
             self.require_files(directory, saved.patterns)
         return saved
 
+    @contextmanager
+    def writing_outputs(self, saved: SavedRuns | None) -> Iterator[None]:
+        """Remove the results of an earlier command before a block's runs, and write the report after them."""
+        try:
+            with (
+                replacing_named(self.records_file, is_rejection),
+                nullcontext() if saved is None else saved.replacing_earlier(),
+            ):
+                yield
+        finally:
+            if saved is not None:
+                saved.finish()  # the finished variants get their report even if another is interrupted
+
     def run(
         self,
         saved: SavedRuns | None,
@@ -97,17 +110,13 @@ class RunRequest:
     ) -> int:
         """Run each plan on each backend. `explain` is called with the result of a single run."""
         output = self._output(as_json=as_json, verbose=verbose, compares_variants=compares_variants)
-        try:
-            with nullcontext() if saved is None else saved.undone_if_rejected():
-                if len(self.backends) > 1:
-                    code, last_line = self._compare_backends(saved, output.results, as_json=as_json)
-                else:
-                    code, last_line = self._run_variants(saved, output)
-                    if explain is not None:
-                        explain(self.plans[0], output.results[0], saved)
-        finally:
-            if saved is not None:
-                saved.finish()  # the finished variants get their report even if another is interrupted
+        with self.writing_outputs(saved):
+            if len(self.backends) > 1:
+                code, last_line = self._compare_backends(saved, output.results, as_json=as_json)
+            else:
+                code, last_line = self._run_variants(saved, output)
+                if explain is not None:
+                    explain(self.plans[0], output.results[0], saved)
         if not as_json:
             print(shown(last_line), flush=True)
         if self.summary_file is not None:

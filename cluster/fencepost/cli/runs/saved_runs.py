@@ -5,15 +5,14 @@ from __future__ import annotations
 import glob
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from itertools import count, product
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import typer
 
-from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import backup, require_folder, safe_name
+from fencepost.lab.output_files import is_usage_error, replacing, require_own, safe_name
 
 if TYPE_CHECKING:
     from fencepost.analysis.report import RunResult
@@ -47,7 +46,7 @@ class SavedRuns:
     ) -> SavedRuns:
         """Choose the folder for a command that runs `plan` and `others`.
 
-        Raises LabError or OSError if an explicit `directory` cannot be used, so that the command fails before the run.
+        Raises LabError or OSError if a file of the user's is in the way. The runs belong inside `replacing_earlier`.
         """
         from fencepost.scenario.run.output.run_folder import RunFolder
 
@@ -62,24 +61,17 @@ class SavedRuns:
             return cls(folder, is_requested=False)
         plans = [plan, *others]
         patterns = [*folder.patterns(plans, targets), *_log_patterns(plans, targets)]
-        require_folder(directory, patterns)
+        require_own(directory, patterns)
         return cls(folder, is_requested=True, patterns=patterns)
 
     @contextmanager
-    def undone_if_rejected(self) -> Iterator[None]:
-        """Restore a folder that the user chose after a usage error that only a run finds, as in a later variant."""
-        from fencepost.scenario import ScenarioError
-
-        if not self._is_explicit:
-            yield
-            return
-        with backup(self.place, self.patterns) as restore:
+    def replacing_earlier(self) -> Iterator[None]:
+        """Remove the earlier result from a folder that the user chose. See `replacing_result`."""
+        with replacing_result(self.place if self._is_explicit else None, self.patterns):
             try:
                 yield
-            except (LabError, ScenarioError) as error:
-                if isinstance(error, ScenarioError) or error.exit_code == USAGE:
-                    self._is_broken = True
-                    restore()
+            except Exception as error:
+                self._is_broken |= self._is_explicit and is_rejection(error)  # the folder is being restored
                 raise
 
     @property
@@ -120,7 +112,7 @@ class SavedRuns:
     def write(self) -> Path | None:
         """Write the report of what was added so far, and return where it is. Raises OSError as `add` does."""
         self._try(self._folder.finish)
-        return None if self._is_broken or not self._folder.report.exists() else self._folder.report
+        return None if self._is_broken or not self._folder.has_report else self._folder.report
 
     def finish(self) -> None:
         """Write the report and print its path. Raises OSError as `add` does."""
@@ -142,6 +134,23 @@ class SavedRuns:
                 raise
             self._is_broken = True
             warn_not_saved(error)
+
+
+def is_rejection(error: Exception) -> bool:
+    """Whether an error rejects the scenario or the options. Only a run finds some of these, as in a later variant."""
+    from fencepost.scenario import ScenarioError
+
+    return isinstance(error, ScenarioError) or is_usage_error(error)
+
+
+def replacing_result(folder: Path | None, patterns: Sequence[str]) -> AbstractContextManager[Callable[[], None]]:
+    """Remove an earlier result from the folder of `--report`, so that an interrupt or an error leaves no old PASS.
+
+    A rejection restores it, and so does the function that this yields. Raises LabError or OSError.
+    """
+    from fencepost.scenario.run.output.run_folder import RESULT_FILES
+
+    return nullcontext(lambda: None) if folder is None else replacing(folder, [*patterns, *RESULT_FILES], is_rejection)
 
 
 def log_folder(plan: Plan, target: str) -> Path:

@@ -24,10 +24,10 @@ from fencepost.analysis.report.terminal import REPLAY_PREFIX
 from fencepost.base import plain_text
 from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
 from fencepost.cli.runs.run_request import RunRequest
-from fencepost.cli.runs.saved_runs import default_folder, warn_not_saved
+from fencepost.cli.runs.saved_runs import default_folder, replacing_result, warn_not_saved
 from fencepost.cli.runs.screen import shown
 from fencepost.lab.errors import USAGE
-from fencepost.lab.output_files import require_folder
+from fencepost.lab.output_files import require_own
 from fencepost.scenario import Run, make_plan
 from fencepost.scenario.study.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
 from fencepost.scenario.study.distribution import worst_harm_text
@@ -62,32 +62,37 @@ class SweepRequest:
     def run(self) -> int:
         """Return the exit code. After Ctrl-C or an error, the finished runs are reported first."""
         sweep = self._plan()
-        self._require_outputs()
+        patterns = self._require_outputs()
         results = SweepResults(sweep, self.request.backends[0], self._replay)
-        try:
-            with ExitStack() as stack:
-                draw_progress(0, results.expected_count)
-                for run in self._runs(sweep, stack):
-                    results.add(run)
-                    draw_progress(results.run_count, results.expected_count)
-        finally:
-            clear_progress()
-            if results.run_count:
-                self._report(results)
+        with replacing_result(self.folder, patterns) as restore:
+            try:
+                with ExitStack() as stack:
+                    draw_progress(0, results.expected_count)
+                    for run in self._runs(sweep, stack):
+                        results.add(run)
+                        draw_progress(results.run_count, results.expected_count)
+            finally:
+                clear_progress()
+                if results.run_count:
+                    self._report(results)
+            if _is_rejected(results):
+                restore()
         if self.request.summary_file is not None:
             from fencepost.cli.runs.run_summary import summary_of_sweep
 
             self.request.write_summary(summary_of_sweep(results, self._command(sweep), self._explain))
         return results.exit_code
 
-    def _require_outputs(self) -> None:
+    def _require_outputs(self) -> Sequence[str]:
+        """Return the patterns of the files in the folder of `--report`."""
         if self.folder is None:
             self.request.require_files()
-            return
+            return ()
         from fencepost.scenario.study.page import SWEEP_FILES
 
-        require_folder(self.folder, SWEEP_FILES)
+        require_own(self.folder, SWEEP_FILES)
         self.request.require_files(self.folder, SWEEP_FILES)
+        return SWEEP_FILES
 
     def _command(self, sweep: SweepPlan) -> str:
         words = ["--sweep"] if self.is_stated else []
@@ -147,11 +152,10 @@ class SweepRequest:
         if is_for_script:
             for remark in _remarks(results, results.table().others):
                 typer.echo(shown(remark), err=True)
-        is_rejected = all(run.error_code == USAGE for run in results.runs())
         try:
             self._print(results)
         finally:  # save the sweep even if the output pipe is closed
-            if self.is_saved and not is_rejected:
+            if self.is_saved and not _is_rejected(results):
                 self._save(results)
         is_incomplete = not results.is_complete or any(run.error_code for run in results.runs())
         if not is_for_script or is_incomplete:
@@ -177,6 +181,10 @@ class SweepRequest:
             warn_not_saved(error)
         else:
             typer.echo(f"report: {page}", err=True)
+
+
+def _is_rejected(results: SweepResults) -> bool:
+    return all(run.error_code == USAGE for run in results.runs())
 
 
 def _summary_lines(results: SweepResults, *, verbose: bool) -> Iterator[str]:

@@ -65,6 +65,8 @@ SUMMARY_FILES = (SUMMARY_FILE, PLAYED_FILE)
 _JUNIT_FILE = "junit.xml"
 _TRACE_FILES = tuple(f"{name}.jsonl{suffix}" for name in ("events", "operations", "messages") for suffix in ("", ".gz"))
 _RUN_FILES = ("scenario.yaml", "result.json", "metrics.csv", WHY_FILE, *SUMMARY_FILES, *_TRACE_FILES)
+RESULT_FILES = (REPORT, _JUNIT_FILE, FINDINGS_FILE, REASSIGNMENT_FILE, "sweep.csv", "*.svg", *_RUN_FILES)
+"""What any earlier command may have left at the top of a folder, and would be mistaken for part of a new result."""
 _TOP_NAMES = (REPORT, _JUNIT_FILE, FINDINGS_FILE, REASSIGNMENT_FILE, "logs", FOLDER, *_RUN_FILES)
 
 
@@ -114,6 +116,8 @@ class RunFolder:
         self.place = place
         self.report = place / report_name
         """The path of the HTML report, which `finish` writes."""
+        self.has_report = False
+        """Whether that file is this command's."""
         self._has_targets = has_targets
         self._has_variants = has_variants
         self._runs: list[ReportedRun] = []
@@ -214,6 +218,7 @@ class RunFolder:
         if self._has_variants or self._has_targets:
             save_summary(self.place, comparison=self._table.data if self._table else comparison_of(self._runs))
         write_own(self.report, render_page(self._resolved, self._runs, self._findings, self._table))
+        self.has_report = True
 
 
 def save_summary(folder: Path, **parts: object) -> None:
