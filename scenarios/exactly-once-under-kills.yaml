@@ -17,7 +17,7 @@ cluster:
     copies: {partitions: 2, replication-factor: 3}
 clients:
   p1: {produce: orders, rate: 20/s, acks: all}
-  t1: {transact: orders, to: copies, rate: 10/s}
+  t1: {transact: orders, to: copies, rate: 10/s, config: {transaction.timeout.ms: 10000}}
   r1: {consume: copies, config: {auto.offset.reset: earliest, isolation.level: read_committed}}
 steps:
   - {id: leader-dies, at: 5s, kill: leader(copies-0), as: first, for: 5s}

@@ -99,7 +99,7 @@ variants:
       cluster:
         config: {transaction.state.log.num.partitions: 1}
         topics: {results: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
-      clients: {worker: {consume: null, group: null, work: null, commit: null, transact: orders, to: results, rate: 5/s, config: {auto.offset.reset: null}}}
+      clients: {worker: {consume: null, group: null, work: null, commit: null, transact: orders, to: results, rate: 5/s, config: {auto.offset.reset: null, transaction.timeout.ms: 10000}}}
       steps: {half-done: {when: leo(results-0) >= 30}}
       expect:
         none-skipped: {finally: copied-exactly-once}

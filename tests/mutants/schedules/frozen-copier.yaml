@@ -19,7 +19,7 @@ clients:
     group: billing
     rate: 5/s
     abort-every: 1000
-    config: {session.timeout.ms: 1500, heartbeat.interval.ms: 400}
+    config: {session.timeout.ms: 1500, heartbeat.interval.ms: 400, transaction.timeout.ms: 10000}
   t2: *copier
 steps:
   - {id: wait, at: 2s, hold: brokers -> t1, apis: [Produce], for: 1500ms}

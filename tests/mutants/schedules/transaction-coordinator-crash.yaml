@@ -12,7 +12,7 @@ cluster:
     copies: {partitions: 2, replication-factor: 3}
 clients:
   p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: true}}
-  t1: {transact: orders, to: copies, rate: 10/s}
+  t1: {transact: orders, to: copies, rate: 10/s, config: {transaction.timeout.ms: 10000}}
   r1: {consume: copies, config: {isolation.level: read_committed}}
 steps:
   - {id: late, at: 5s, slow: followers(__transaction_state-0) -> leader(__transaction_state-0), apis: [Fetch], latency: 800ms, for: 2s}

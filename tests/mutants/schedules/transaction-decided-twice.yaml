@@ -13,7 +13,7 @@ cluster:
     copies: {partitions: 2, replication-factor: 3}
 clients:
   p1: {produce: orders, rate: 20/s, acks: all, config: {enable.idempotence: true}}
-  t1: {transact: orders, to: copies, rate: 10/s}
+  t1: {transact: orders, to: copies, rate: 10/s, config: {transaction.timeout.ms: 10000}}
 steps:
   # A correct coordinator may send no marker in this window.
   - {id: torn, at: 3s, slow: leader(__transaction_state-0) -> brokers, apis: [WriteMarkers], latency: 5s, for: 3s, optional: true}

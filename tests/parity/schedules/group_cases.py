@@ -113,7 +113,7 @@ class _Case:
             return {"consume": name, "share-group": name}
         if self._kind == "copier":
             self.topics[f"{name}-out"] = self._layout
-            config = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 1000}
+            config = {"session.timeout.ms": 6000, "heartbeat.interval.ms": 1000, "transaction.timeout.ms": 10_000}
             return {"transact": name, "to": f"{name}-out", "rate": "1/s", "config": config}
         config = {"group.protocol": self._kind, "auto.offset.reset": self._reset}
         if self._kind == "classic":

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fencepost.base.trace.selection import select
-from fencepost.base.trace.transactions import TransactionTimedOut
+from fencepost.base.trace.transactions import TransactionResolved, TransactionTimedOut
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 
 pytestmark = pytest.mark.thorough
@@ -66,3 +66,19 @@ def test_step_changes_the_work_of_a_copier() -> None:
     quick = "clients/copier/work=1ms", "clients/copier/starts=2s"
     assert not violated(run_with(*quick))
     assert "once" in violated(run_with(*quick, step))
+
+
+@pytest.mark.parametrize("library", ["java", "aiokafka"])
+@pytest.mark.extended_except("java")
+@pytest.mark.parametrize(("work", "has_expired"), [("55s", False), ("65s", True)])
+def test_copier_has_the_transaction_timeout_of_its_library(library: str, work: str, has_expired: bool) -> None:
+    keys = f"library={library}", f"work={work}", "config=null"
+    run = run_with(*(f"clients/copier/{key}" for key in keys))
+    assert {traced.event.timeout_ms for traced in select(run.trace, TransactionTimedOut)} == (
+        {60_000} if has_expired else set()
+    )
+
+
+def test_java_copier_polls_as_many_records_as_its_library() -> None:
+    run = run_with("cluster/topics/orders/records=600", "clients/copier/work=0s", "clients/copier/config=null")
+    assert max(len(traced.event.values) for traced in select(run.trace, TransactionResolved)) == 500

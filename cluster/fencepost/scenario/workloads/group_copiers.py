@@ -21,9 +21,7 @@ from fencepost.scenario.workloads.transactional_copy import Polled, Transactiona
 
 
 class GroupCopier(TransactionalCopy):
-    """One member. It runs on the model of the Java client, whose calls have their own timeouts."""
-
-    batch_timeout_s = None
+    """One member. It runs on the model of the Java client."""
 
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)

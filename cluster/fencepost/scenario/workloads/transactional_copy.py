@@ -27,8 +27,8 @@ from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.consumer import Consumer
 from fencepost.client.errors import ClientError
 from fencepost.lab import Target
-from fencepost.lab.operations.produce import REQUEST_TIMEOUT_MS
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.library_configs import value_in_effect
 from fencepost.scenario.language.planning.keyed_records import consumed
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.consumers import partitions_to_read
@@ -38,12 +38,9 @@ from fencepost.scenario.workloads.records import Outgoing, outgoing
 from fencepost.scenario.workloads.transaction_log import TransactionLog
 
 ABORTS_EVERY = 7
-RECORDS_MAX = 250
-"""Per transaction: enough for a copy that fell behind to catch up, even with slow round trips."""
-
 POLL_MS = 200
 CALL_TIMEOUT_S = 20.0
-"""The limit for client calls, some of which aiokafka retries forever."""
+"""The limit for aiokafka's calls, some of which it retries forever. The other libraries have their own timeouts."""
 
 RETRY_S = 0.2
 IDLE_POLLS = 10
@@ -62,19 +59,13 @@ Polled = Mapping[Any, Sequence[Any]]
 class TransactionalCopy(Workload):
     """Copies all partitions, each to the one with the same number. Its name is its transactional ID and its group."""
 
-    batch_timeout_s: float | None = CALL_TIMEOUT_S
-
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)
         self._committed: set[tuple[str, int]] = set()
         self._markers_due_us: int | None = None  # set once the writers of the input have exited
         self._attempts_since_commit = 0
         self._work_ends_us = 0
-        config = {"transaction.timeout.ms": "10000", "isolation.level": client.isolation, **client.config}
-        if client.library == "aiokafka":
-            config.setdefault("request.timeout.ms", str(REQUEST_TIMEOUT_MS[target.spec.profile]))
-        elif client.library == "java":
-            config.setdefault("max.poll.records", str(RECORDS_MAX))
+        config = {"isolation.level": client.isolation, **client.config}
         self._settings = client.model_copy(
             update={"transactional_id": name, "group": client.group or name, "acks": "all", "config": config}
         )
@@ -92,7 +83,7 @@ class TransactionalCopy(Workload):
             started_us, problem = self.target.now_us(), ""
             producer, consumer = self.new_producer(self._settings), self.new_consumer(self._settings)
             try:
-                async with asyncio.timeout(CALL_TIMEOUT_S):
+                async with self._call_timeout():
                     await producer.start()
                     await consumer.start()
                     await self._open_input(consumer)
@@ -119,6 +110,9 @@ class TransactionalCopy(Workload):
         """Report the open transaction."""
         self._log.resolve("unknown", reason)
 
+    def _call_timeout(self, work_s: float = 0.0) -> asyncio.Timeout:
+        return asyncio.timeout(CALL_TIMEOUT_S + work_s if self.client.library == "aiokafka" else None)
+
     async def _open_input(self, consumer: Any) -> None:
         consumer.assign(await partitions_to_read(self, consumer))
         committed = await consumer.seek_to_committed()
@@ -138,13 +132,13 @@ class TransactionalCopy(Workload):
 
     async def _copy_batch(self, producer: Any, consumer: Any) -> bool:
         """Copy the available records in one transaction. Return whether there were any."""
-        limit = int(self.client.config.get("max.poll.records", RECORDS_MAX))
-        polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=limit)
+        limit = value_in_effect(self.client, "max.poll.records")
+        polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=None if limit is None else int(limit))
         if not any(polled.values()):
             return False
         work_s = sum(map(len, polled.values())) * self.client.work / US_PER_SECOND
         self._attempts_since_commit += 1
-        async with asyncio.timeout(None if self.batch_timeout_s is None else self.batch_timeout_s + work_s):
+        async with self._call_timeout(work_s):
             has_committed = await self._transact(producer, consumer, polled)
         if has_committed:
             self._attempts_since_commit = 0

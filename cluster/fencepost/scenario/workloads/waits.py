@@ -78,8 +78,10 @@ def _timing_configs(client: Client) -> dict[str, object]:
         stated["transaction"] = f"{client.transaction / US_PER_SECOND:g}s"
     if client.library != "java":
         return stated
-    kind = ProducerConfig if client.produce else ConsumerConfig
-    defaults = {field.name.replace("_", "."): field.default for field in fields(kind) if field.default is not None}
+    own_fields = [*(fields(ProducerConfig) if client.writes else ()), *(fields(ConsumerConfig) if client.reads else ())]
+    defaults = {field.name.replace("_", "."): field.default for field in own_fields if field.default is not None}
+    if client.transact is not None:
+        defaults |= {"auto.offset.reset": client.offset_reset, "isolation.level": client.isolation}
     return {name: default for name, default in defaults.items() if name in _TIMING_CONFIGS} | stated
 
 

@@ -117,7 +117,7 @@ scenario:
       transact: copier-4
       to: copier-4-out
       rate: 1/s
-      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}
+      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
     classic-5-p: {produce: classic-5, rate: 4/s, count: 88}
     classic-5-a:
       consume: classic-5
@@ -139,7 +139,7 @@ scenario:
       transact: copier-9
       to: copier-9-out
       rate: 1/s
-      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}
+      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
     classic-10-p: {produce: classic-10, rate: 4/s, count: 88}
     classic-10-a:
       consume: classic-10
@@ -161,7 +161,7 @@ scenario:
       transact: copier-14
       to: copier-14-out
       rate: 1/s
-      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}
+      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
     classic-15-p: {produce: classic-15, rate: 4/s, count: 88}
     classic-15-a:
       consume: classic-15
@@ -183,7 +183,7 @@ scenario:
       transact: copier-19
       to: copier-19-out
       rate: 1/s
-      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}
+      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
   steps:
   - {id: classic-0-step-0, at: 7s, stop: classic-0-a, for: 6s, optional: true}
   - id: consumer-1-step-0

@@ -90,7 +90,7 @@ scenario:
       to: stalled
       rate: 2/s
       abort-every: 1000
-      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}
+      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
   steps:
   - id: earliest
     at: 1s

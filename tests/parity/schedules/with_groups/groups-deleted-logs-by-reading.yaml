@@ -63,7 +63,7 @@ scenario:
       to: output
       rate: 4/s
       abort-every: 1000
-      config: *id003
+      config: {auto.offset.reset: earliest, session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
   steps:
   - {id: delete-offsets, at: 18s, delete-topic: __consumer_offsets}
   - {id: delete-transactions, at: 18s, delete-topic: __transaction_state}

@@ -62,7 +62,7 @@ scenario:
     one-copier-commits-below-min-isr:
       transact: copied
       to: copies
-      config: {session.timeout.ms: 10000, heartbeat.interval.ms: 1000}
+      config: {session.timeout.ms: 10000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
     stalled-t:
       produce: stalled
       rate: 1/s

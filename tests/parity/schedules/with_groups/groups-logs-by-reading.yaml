@@ -89,7 +89,7 @@ scenario:
       transact: idle
       to: idle-out
       rate: 1/s
-      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}
+      config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
     beheaded-t: {produce: beheaded, rate: 4/s, count: 96, transactional-id: beheaded, transaction: 12s, abort-every: 2}
     beheaded-p: {produce: beheaded, rate: 4/s, count: 96}
     beheaded:

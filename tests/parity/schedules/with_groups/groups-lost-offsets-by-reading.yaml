@@ -67,7 +67,7 @@ scenario:
       to: output
       rate: 4/s
       abort-every: 1000
-      config: *id003
+      config: {auto.offset.reset: earliest, session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}
   steps:
   - id: lag
     at: 9s

@@ -52,7 +52,7 @@ clients:
   open-p: {produce: open, rate: 2/s, count: 60, starts: 4s}
   open: {consume: open, group: transaction-log-gets-a-partition, config: {isolation.level: read_committed, auto.offset.reset: earliest}}
   idle-p: {produce: idle, rate: 2/s, count: 20, starts: 28s}
-  id-expires-after-a-slow-marker: {transact: idle, to: stalled, rate: 2/s, abort-every: 1000, config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}}
+  id-expires-after-a-slow-marker: {transact: idle, to: stalled, rate: 2/s, abort-every: 1000, config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}}
 steps:
   - {id: earliest, at: 1s, config: {group: one-poison-record-between-compaction-gaps, set: {share.auto.offset.reset: earliest}}}
   - {id: hold-marker, at: 7s, hold: b1 -> b2, apis: [WriteMarkers], for: 16s}

@@ -43,7 +43,7 @@ clients:
   open-p: {<<: *steady, produce: open}
   open: {consume: open, group: open-transaction-loses-its-log, starts: 22s, config: {isolation.level: read_committed, auto.offset.reset: earliest}}
   input-p: {<<: *steady, produce: input}
-  copier-loses-both-topics: {transact: input, to: output, rate: 4/s, abort-every: 1000, config: *session}
+  copier-loses-both-topics: {transact: input, to: output, rate: 4/s, abort-every: 1000, config: {<<: *session, transaction.timeout.ms: 10000}}
 steps:
   - {id: delete-offsets, at: 18s, delete-topic: __consumer_offsets}
   - {id: delete-transactions, at: 18s, delete-topic: __transaction_state}

@@ -46,7 +46,7 @@ clients:
   shared-p: {<<: *steady, produce: shared}
   shared: {consume: shared, share-group: one-share-member-restarts-below-min-isr}
   copied-p: {<<: *steady, produce: copied}
-  one-copier-commits-below-min-isr: {transact: copied, to: copies, config: {session.timeout.ms: 10000, heartbeat.interval.ms: 1000}}
+  one-copier-commits-below-min-isr: {transact: copied, to: copies, config: {session.timeout.ms: 10000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}}
   stalled-t: {produce: stalled, rate: 1/s, count: 4, starts: 9s, transactional-id: one-stalled, transaction: 8s, config: {transaction.timeout.ms: 10000}}
   stalled-p: {<<: *steady, produce: stalled}
   stalled: {consume: stalled, group: one-transaction-times-out-below-min-isr, config: &committed {isolation.level: read_committed, auto.offset.reset: earliest}}

@@ -45,7 +45,7 @@ clients:
   aborted: {consume: aborted, group: operator-aborts-a-live-transaction, config: &committed {isolation.level: read_committed, auto.offset.reset: earliest}}
   recreated-p: {produce: recreated, rate: 4/s, count: 100, transactional-id: recreated, transaction: 12s}
   recreated: {consume: recreated, group: topic-is-recreated-in-a-transaction, starts: 16s, config: *committed}
-  transactional-id-expires: {transact: idle, to: idle-out, rate: 1/s, config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000}}
+  transactional-id-expires: {transact: idle, to: idle-out, rate: 1/s, config: {session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}}
   beheaded-t: {produce: beheaded, rate: 4/s, count: 96, transactional-id: beheaded, transaction: 12s, abort-every: 2}
   beheaded-p: {produce: beheaded, rate: 4/s, count: 96}
   beheaded: {consume: beheaded, group: start-of-an-open-transaction-is-deleted, starts: 19s, config: *committed}

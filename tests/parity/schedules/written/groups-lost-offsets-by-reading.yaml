@@ -46,7 +46,7 @@ clients:
   lost-p: {<<: *steady, produce: lost, count: 42, starts: 21s}
   lost: {consume: lost, share-group: share-group-is-lost-but-not-its-state, starts: 15s}
   input-p: {<<: *steady, produce: input}
-  transactional-offsets-are-lost: {transact: input, to: output, rate: 4/s, abort-every: 1000, config: *session}
+  transactional-offsets-are-lost: {transact: input, to: output, rate: 4/s, abort-every: 1000, config: {<<: *session, transaction.timeout.ms: 10000}}
 steps:
   - {id: lag, at: 9s, hold: b2 -> b1, apis: [Fetch], for: 20s}
   - {id: crash, at: 25s, kill: b2, for: 23s}

@@ -35,7 +35,7 @@ cluster:
 clients:
   writes-the-log: {produce: output, rate: 2/s, count: 32, transactional-id: first, transaction: 1s}
   input-p: {produce: input, rate: 2/s, count: 24, starts: 34s}
-  transaction-log-has-no-clean-successor: {transact: input, to: output, rate: 2/s, starts: 32s, config: {request.timeout.ms: 4000, session.timeout.ms: 6000, heartbeat.interval.ms: 1000}}
+  transaction-log-has-no-clean-successor: {transact: input, to: output, rate: 2/s, starts: 32s, config: {request.timeout.ms: 4000, session.timeout.ms: 6000, heartbeat.interval.ms: 1000, transaction.timeout.ms: 10000}}
   unread-p: {produce: unread, rate: 2/s, count: 30, starts: 43s}
   unread: {consume: unread, share-group: leader-reads-lost-share-state, starts: 18s}
   unwritten-p: {produce: unwritten, rate: 2/s, count: 30, starts: 36s}

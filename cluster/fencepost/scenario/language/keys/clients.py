@@ -26,7 +26,7 @@ ValueFormat = Literal["text", "json", "avro", "protobuf"]
 INSTANCES_MAX = 500
 INSTANCE_ID = "group.instance.id"
 MAX_RATE = "max"
-_COPIER_DEFAULTS = {"auto.offset.reset": "earliest", "transaction.timeout.ms": "10000"}
+_COPIER_DEFAULTS = {"auto.offset.reset": "earliest"}
 DEFAULT_COMPRESSION_RATIO = 5.0
 """About what gzip and zstd achieve on a batch of JSON records."""
 
