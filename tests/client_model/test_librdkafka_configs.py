@@ -2,6 +2,7 @@
 
 import confluent_kafka
 import pytest
+from tests.cli.in_process import run_in_process
 
 from fencepost.scenario import ScenarioError, make_plan, read_document
 from fencepost.scenario.language.keys.client_configs import ignored_client_configs
@@ -87,6 +88,9 @@ def test_commit_key_and_own_offset_store_decide_what_is_committed(keys, is_autom
             "at least 45000",
             "max.poll.interval.ms: 45000",
         ),
+        (MEMBER, "receive.message.max.bytes: 52429311", "at least 52429312", "receive.message.max.bytes: 52429312"),
+        (PRODUCER, "enable.gapless.guarantee: true", "needs enable.idempotence", "enable.gapless.guarantee: false"),
+        (PRODUCER, "enable.idempotence: true, queuing.strategy: lifo", "needs fifo", "queuing.strategy: lifo"),
         (MEMBER, "auto.offset.reset: none", "write earliest or", "auto.offset.reset: error"),
         (MEMBER, "partition.assignment.strategy: sticky", "write range", "partition.assignment.strategy: range"),
         (MEMBER, "topic.blacklist: a", "need its default", "offset.store.method: broker"),
@@ -134,7 +138,9 @@ def test_config_without_the_expected_effect_is_named(keys, in_simulator, elsewhe
     [
         (f"{PRODUCER}, transactional-id: t, transaction: 1s", "", "transactions"),
         ("transact: orders, to: out", "", "transactions"),
-        (f"{PRODUCER}, config: {{socket.keepalive.enable: true}}", "", "socket.keepalive.enable"),
+        (f"{PRODUCER}, config: {{api.version.request: false, broker.version.fallback: 0.9.0}}", "", "api.version"),
+        (f"{PRODUCER}, config: {{topic.metadata.refresh.fast.interval.ms: 1001}}", "", "fast.interval"),
+        (f"{MEMBER}, config: {{coordinator.query.interval.ms: 599999}}", "", "coordinator.query"),
         (PRODUCER, "{at: 1s, rolling-restart: c, set: {config: {socket.max.fails: 3}}}", "socket.max.fails"),
     ],
 )
@@ -145,8 +151,46 @@ def test_simulator_refuses_by_name_what_only_the_real_library_has(keys, steps, n
     require_backend(plan, "local")
 
 
-def test_simulator_accepts_the_default_of_a_config_that_it_lacks():
-    require_backend(planned(f"{PRODUCER}, config: {{socket.max.fails: 1}}"), "sim")
+@pytest.mark.parametrize(
+    ("keys", "config"),
+    [
+        (PRODUCER, "socket.keepalive.enable: true"),
+        (PRODUCER, "socket.max.fails: 1"),
+        (PRODUCER, "api.version.request: false"),
+        (PRODUCER, "topic.metadata.refresh.fast.interval.ms: 1000"),
+        (PRODUCER, "topic.metadata.refresh.sparse: false"),
+        (PRODUCER, "client.software.name: shop"),
+        (PRODUCER, "coordinator.query.interval.ms: 1000"),
+        (PRODUCER, "offset.store.method: file"),
+        (MEMBER, "coordinator.query.interval.ms: 3600000"),
+        (MEMBER, "enable.gapless.guarantee: true"),
+    ],
+)
+def test_simulator_ignores_a_value_that_cannot_affect_a_run(keys, config):
+    plan = planned(f"{keys}, config: {{{config}}}")
+    require_backend(plan, "sim")
+    (warning,) = ignored_client_configs(plan.clients)
+    assert warning.startswith(f"{config.partition(':')[0]} of c is ignored")
+
+
+@pytest.mark.parametrize(
+    ("part", "options", "is_sound"),
+    [
+        ("clients: {c: {CLIENT, config: {socket.keepalive.enable: true}}}", "", True),
+        ("clients: {c: {CLIENT, config: {socket.max.fails: 3}}}", "", False),
+        ("clients: {c: {CLIENT, config: {socket.max.fails: 3}}}", "--on local", True),
+        ("clients: {c: {CLIENT, config: {socket.max.fails: 3}}}, only: [local]", "", True),
+        ("clients: {c: {CLIENT, transactional-id: t, transaction: 1s}}", "", False),
+        ("clients: {c: {CLIENT, partitioner: sticky}}", "--on local", False),
+        ("clients: {c: {CLIENT}}, variants: {v: {patch: {clients: {c: {config: {socket.max.fails: 3}}}}}}", "", False),
+        ("clients: {c: {CLIENT}}, sweep: {vary: {clients/c/config/socket.max.fails: [1, 3]}}", "", False),
+    ],
+)
+def test_validate_rejects_what_the_backend_cannot_run(tmp_path, part, options, is_sound):
+    part = part.replace("CLIENT", f"library: librdkafka, {PRODUCER}")
+    (tmp_path / "s.yaml").write_text(f"{{lab: v2, name: s, cluster: {{topics: {{orders: {{}}}}}}, {part}}}")
+    result = run_in_process("validate", "s.yaml", *options.split(), directory=tmp_path)
+    assert (result.returncode, "--on" in result.stderr) == ((0, False) if is_sound else (2, True))
 
 
 def test_sticky_partitioner_needs_the_simulator():

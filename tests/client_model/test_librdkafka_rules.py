@@ -77,6 +77,15 @@ def test_batch_that_is_too_large_for_the_topic_is_not_split():
     assert len(traced(run, RecordAcknowledged, "small")) == 8
 
 
+@pytest.mark.extended_except("3000")
+@pytest.mark.parametrize(("limit", "consumed"), [(1600, 0), (3000, 1)])
+def test_response_above_the_receive_limit_is_never_read(limit, consumed):
+    sizes = f"message.max.bytes: 1000, fetch.max.bytes: 1000, receive.message.max.bytes: {limit}"
+    reader = f"consume: one, config: {{auto.offset.reset: earliest, {sizes}}}"
+    run = simulate(1, {"p": "produce: one, count: 1, size: 2KB", "r": reader})
+    assert len(traced(run, RecordConsumed, "r")) == consumed
+
+
 def test_records_for_a_missing_topic_fail_after_the_propagation_time():
     producer = "produce: one, rate: 4/s, starts: 1s, config: {topic.metadata.propagation.max.ms: 2000}"
     run = simulate(5, {"p": producer}, "{at: 0s, delete-topic: {topic: one}}")

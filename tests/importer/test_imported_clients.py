@@ -110,7 +110,7 @@ def test_librdkafka_client_leaves_out_javas_names_and_earlier_aliases(imported):
     ("refused", "cause", "timeout_ms", "is_idempotent"),
     [
         ("transactional.id=x", "has no transactions", "59900", True),
-        ("socket.keepalive.enable=true", "lacks socket.keepalive.enable", "60000", False),
+        ("socket.max.fails=3", "lacks socket.max.fails", "60000", False),
     ],
 )
 def test_client_that_the_model_refuses_stays_java_with_its_own_timeout(
@@ -136,7 +136,7 @@ def test_compacted_topic_gets_a_key_for_each_partition(imported, library):
     [(20_000, 20_000, 19_995), (90_000, 90_000, 60_000), (0, 2**31 - 1, 60_000)],
 )
 def test_producer_that_stays_java_keeps_its_message_timeout(imported, stated, delivery_ms, request_ms):
-    text = f"acks=all\nsocket.keepalive.enable=true\nmessage.timeout.ms={stated}"
+    text = f"acks=all\nsocket.max.fails=3\nmessage.timeout.ms={stated}"
     document, _ = imported(TOPICS, text, library="librdkafka")
     config = next(each for each in document["clients"].values() if "produce" in each)["config"]
     assert (int(config["delivery.timeout.ms"]), int(config["request.timeout.ms"])) == (delivery_ms, request_ms)

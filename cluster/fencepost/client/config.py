@@ -42,6 +42,7 @@ class ClientConfig:
     """For a field's name, the user's config that set it, as `name=value`."""
     handshake_timeout_ms: int = not_in_java(NEVER)
     metadata_expiry_ms: int = not_in_java(NEVER)
+    response_bytes_max: int = not_in_java(NEVER)
 
     @classmethod
     def names(cls) -> list[str]:

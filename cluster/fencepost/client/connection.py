@@ -83,6 +83,7 @@ class Connection(asyncio.Protocol):
         """From then on, `authenticate` must precede other requests, or the broker may close the connection."""
         self.is_writable = True
         self.last_sent_ms = 0
+        self.response_bytes_max = NEVER
         self.scan_phase_ms = 0
         """One of the times at which timeouts are checked, if the rules check them periodically."""
         self._rules = rules
@@ -247,6 +248,8 @@ class Connection(asyncio.Protocol):
                 (size,) = INT32.unpack_from(received)
                 if not INT32.size <= size <= _RESPONSE_BYTES_MAX:
                     raise MalformedMessage("the server uses another protocol")
+                if size > self.response_bytes_max:
+                    raise MalformedMessage(f"a response of {size} bytes is too large")
                 if available < INT32.size + size:
                     return
                 frame = bytes(memoryview(received)[INT32.size : INT32.size + size])

@@ -114,6 +114,7 @@ class SparseNetwork(NetworkClient):
         is_shorter = config.handshake_timeout_ms <= config.request_timeout_ms
         name = "handshake.timeout.ms" if is_shorter else "request.timeout.ms"
         connection.scan_phase_ms = self.rng.randrange(config.rules.scan_interval_ms)
+        connection.response_bytes_max = config.response_bytes_max
         link.is_handshaking = True
         await connection.set_up(self._security, **config.timeout(name))
         link.is_handshaking = link.is_wanted = False

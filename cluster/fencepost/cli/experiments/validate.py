@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, cast
 
 import typer
 
@@ -12,14 +12,23 @@ from fencepost.cli.runs.scenario_files import load, report_problems
 from fencepost.lab.errors import USAGE, LabError
 
 if TYPE_CHECKING:
-    from fencepost.scenario import Plan
+    from fencepost.scenario import Plan, World
 
 
 def register(app: typer.Typer) -> None:
     app.command("validate")(validate)
 
 
-def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help="Scenarios.")]) -> None:
+def validate(
+    files: Annotated[list[Path], typer.Argument(metavar="FILE...", help="Scenarios.")],
+    on: Annotated[
+        str | None,
+        typer.Option(
+            metavar="sim|local|docker|kafka",
+            help="The backend that must be able to run them. Default: those under `only`, or else as with `run`.",
+        ),
+    ] = None,
+) -> None:
     """Find mistakes in scenarios and all their variants, such as an unknown key, broker or config.
 
     It also runs the simulator, to check an exercise's solution and the points at which a lesson pauses. No command in
@@ -33,7 +42,9 @@ def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help
         try:
             plans = make_all_plans(load(file))
             check_lesson(plans[0])
-            _check_sweep(plans[0])
+            backends = _backends(plans, on)
+            _check_backends(plans, backends)
+            _check_sweep(plans[0], backends)
             _check_files(plans)
             _review(file, plans[0])
         except ScenarioError as error:
@@ -43,6 +54,23 @@ def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help
             variants = "1 variant" if len(plans) == 2 else f"{len(plans) - 1} variants"
             typer.echo(f"{file}: sound, with {variants}")
     raise typer.Exit(code)
+
+
+def _backends(plans: Sequence[Plan], on: str | None) -> Sequence[World]:
+    if on is not None:
+        return [cast("World", on)]  # `require_backend` rejects an unknown one
+    has_programs = any(plan.programs for plan in plans)
+    return plans[0].scenario.only or ["local" if has_programs else "sim"]
+
+
+def _check_backends(plans: Sequence[Plan], backends: Sequence[World]) -> None:
+    """Raise ScenarioError as `run` would. A variant with its own `only` is checked on those backends."""
+    from fencepost.scenario.run.backends.launch import require_backend
+
+    for plan in plans:
+        has_own = plan.scenario.only and plan.scenario.only != plans[0].scenario.only
+        for backend in plan.scenario.only if has_own else backends:
+            require_backend(plan, backend)
 
 
 def _check_files(plans: Sequence[Plan]) -> None:
@@ -61,11 +89,12 @@ def _check_files(plans: Sequence[Plan]) -> None:
         raise ScenarioError(list(problems))
 
 
-def _check_sweep(plan: Plan) -> None:
+def _check_sweep(plan: Plan, backends: Sequence[World]) -> None:
     if plan.scenario.sweep is not None:
         from fencepost.scenario.study.combinations import check_stated_sweep
 
-        check_stated_sweep(plan)
+        for backend in backends:
+            check_stated_sweep(plan, backend)
 
 
 def _review(file: Path, plan: Plan) -> None:

@@ -143,11 +143,12 @@ def _figures_by_name(kind: str, plan: Plan) -> Iterator[tuple[str, Figure]]:
         yield from ((figure.name, figure), (f"{total.name}({name})", figure))
 
 
-def check_stated_sweep(plan: Plan) -> None:
-    """Raise ScenarioError if the scenario states a sweep that is invalid."""
+def check_stated_sweep(plan: Plan, backend: World | None = None) -> None:
+    """Raise ScenarioError if the scenario states a sweep that is invalid, or that a backend cannot run."""
     if plan.scenario.sweep is not None:
         stated = stated_sweep(plan)
-        sweep = plan_sweep(plan.document, stated.variations, range(stated.seeds), variants=stated.variants or [None])
+        variants = stated.variants or [None]
+        sweep = plan_sweep(plan.document, stated.variations, range(stated.seeds), variants=variants, backend=backend)
         if sweep.unchecked:
             raise ScenarioError([f"sweep: {missing_check_problem(sweep.unchecked[0].variant)}"])
 

@@ -168,7 +168,14 @@ def _ignored_by_librdkafka(name: str, client: Client, *, is_simulated: bool) -> 
 def _is_ignored_by_model(client: Client, config: str) -> bool:
     definition = PROPERTIES[config]
     unused = _UNUSED_BY_MODEL_PRODUCER if client.writes else _UNUSED_BY_MODEL_CONSUMER
+    if definition.support == "real-only":
+        return config not in unmodeled_configs(client)
     return definition.support == "ignored-by-model" or definition.names[0] in unused
+
+
+def unmodeled_configs(client: Client) -> list[str]:
+    """Return the configs of a librdkafka client that could affect a run, and that the simulator's model lacks."""
+    return client.librdkafka.changed("real-only", accepted_configs(client, "librdkafka"))
 
 
 def check_client(client: Client, topics: Mapping[str, int]) -> None:
@@ -216,11 +223,11 @@ def _check_configs(client: Client) -> None:
 
 
 def _check_librdkafka_configs(client: Client) -> None:
-    settings = client.librdkafka
+    settings, own = client.librdkafka, accepted_configs(client, "librdkafka")
     problems = [
         *(settings.conflicts("producer") if client.writes else ()),
         *(settings.conflicts("consumer") if client.read_topics else ()),
-        *(f"{name}: the built-in clients need its default" for name in settings.changed("default-only")),
+        *(f"{name}: the built-in clients need its default" for name in settings.changed("default-only", own)),
     ]
     has_random_choice = (settings.text("partitioner") or "").endswith("_random")
     if client.partitioner == "sticky" and not has_random_choice:

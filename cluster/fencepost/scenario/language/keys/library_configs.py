@@ -8,7 +8,7 @@ from functools import cache
 from fencepost.base.config.client_configs import BOOLEANS, NUMBERS, WORDS, WORDS_IN_ANY_CASE
 from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
-from fencepost.scenario.language.keys.client_configs import accepted_configs
+from fencepost.scenario.language.keys.client_configs import accepted_configs, unmodeled_configs
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.librdkafka_configs import COUNTERPARTS, PROPERTIES, RELEASE
 
@@ -82,7 +82,7 @@ def model_refusal(client: Client) -> tuple[str, str] | None:
     model = f"the simulator's model of librdkafka {RELEASE}"
     if client.is_transactional:
         return f"{model} has no transactions", f"{_ON_LOCAL}, or use library: java."
-    if configs := client.librdkafka.changed("real-only"):
+    if configs := unmodeled_configs(client):
         return f"{model} lacks {', '.join(configs)}", f"{_ON_LOCAL}, or leave that out."
     return None
 

@@ -6,18 +6,20 @@ The table is closed, because a scenario must not be able to set addresses, crede
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Literal, cast
 
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
+from fencepost.client.rules import LIBRDKAFKA
 
 RELEASE = "2.17"
 """The release that the simulator models."""
 
 Role = Literal["producer", "consumer", "both"]
 Support = Literal["modeled", "ignored", "ignored-by-model", "real-only", "default-only"]
-"""`ignored` has no effect on any backend. `real-only` and `default-only` restrict values other than the default."""
+"""`ignored` has no effect on any backend. The simulator rejects a `real-only` value that could affect a run, and every
+backend rejects a `default-only` value other than the default."""
 
 _TABLE = """
 [both modeled]
@@ -30,6 +32,7 @@ message.max.bytes 1000000 1000..1000000000
 metadata.max.age.ms 900000 1..86400000
 metadata.recovery.rebootstrap.trigger.ms 300000 0..
 metadata.recovery.strategy rebootstrap none|rebootstrap
+receive.message.max.bytes 100000000 1000..
 reconnect.backoff.max.ms 10000 0..3600000
 reconnect.backoff.ms 100 0..3600000
 retry.backoff.max.ms 1000 1..300000
@@ -80,6 +83,7 @@ broker.address.ttl 1000 0..86400000
 client.dns.lookup use_all_dns_ips use_all_dns_ips|resolve_canonical_bootstrap_servers_only
 enable.metrics.push true true|false
 message.copy.max.bytes 65535 0..1000000000
+socket.keepalive.enable false true|false
 socket.nagle.disable true true|false
 socket.receive.buffer.bytes 0 0..100000000
 socket.send.buffer.bytes 0 0..100000000
@@ -88,8 +92,12 @@ transaction.timeout.ms 60000 1000..
 [both ignored]
 api.version.fallback.ms 0 0..604800000
 broker.version.fallback 0.10.0 text
+builtin.features - text
+client.software.name - text
+client.software.version - text
 debug - text
 enable.random.seed true true|false
+enabled_events 0 0..
 internal.termination.signal 0 0..128
 log.connection.close true true|false
 log.queue false true|false
@@ -99,6 +107,7 @@ reconnect.backoff.jitter.ms 0 0..3600000
 socket.blocking.max.ms 1000 1..60000
 statistics.interval.ms 0 0..86400000
 topic.metadata.refresh.fast.cnt 10 0..1000
+topic.metadata.refresh.sparse true true|false
 [producer ignored]
 delivery.report.only.error false true|false
 produce.offset.report false true|false
@@ -107,13 +116,12 @@ auto.commit.enable true true|false
 consume.callback.max.messages 0 0..1000000
 enable.partition.eof false true|false
 max.poll.records 500 1..
+offset.store.path . text
+offset.store.sync.interval.ms -1 -1..86400000
 [both real-only]
 api.version.request true true|false
-receive.message.max.bytes 100000000 1000..
-socket.keepalive.enable false true|false
 socket.max.fails 1 0..1000000
 topic.metadata.refresh.fast.interval.ms 100 1..60000
-topic.metadata.refresh.sparse true true|false
 [producer real-only]
 enable.gapless.guarantee false true|false
 queue.buffering.backpressure.threshold 1 1..1000000
@@ -160,6 +168,8 @@ _SET_BY_THE_RUN = re.compile(
     r"(ssl|sasl|https|security|enable\.ssl|enable\.sasl)\..*|bootstrap\.servers|metadata\.broker\.list|client\.id"
 )
 _INT_MAX = 2**31 - 1
+_FETCH_FRAMING_BYTES = 512
+_WITHOUT_API_VERSIONS = ("0.6.", "0.7.", "0.8.", "0.9.")
 _SHORT_BOOLEANS = {"1": "true", "t": "true", "0": "false", "f": "false"}
 _RESETS = {"smallest": "earliest", "beginning": "earliest", "largest": "latest", "end": "latest", "error": "none"}
 
@@ -286,6 +296,8 @@ class Settings:
             case "fetch.max.bytes":
                 queue_bytes = 1024 * self.number("queued.max.messages.kbytes")
                 return max(min(int(PROPERTIES[name].default or 0), queue_bytes), self.number("message.max.bytes"))
+            case "receive.message.max.bytes":
+                return max(int(PROPERTIES[name].default or 0), self.number("fetch.max.bytes") + _FETCH_FRAMING_BYTES)
         return None
 
     def conflicts(self, role: Role) -> Iterator[str]:
@@ -300,6 +312,7 @@ class Settings:
         if self.text("group.protocol") == "classic":
             yield from self._at_least("max.poll.interval.ms", "session.timeout.ms")
         yield from self._at_least("fetch.max.bytes", "message.max.bytes")
+        yield from self._at_least("receive.message.max.bytes", "fetch.max.bytes", margin=_FETCH_FRAMING_BYTES)
         assignors = {name.strip() for name in (self.text("partition.assignment.strategy") or "").split(",")}
         if not (assignors <= {"range", "roundrobin"} or assignors == {"cooperative-sticky"}):
             yield "partition.assignment.strategy: write range, roundrobin or both, or else only cooperative-sticky"
@@ -315,14 +328,32 @@ class Settings:
                 yield f"{self.spelling('max.in.flight')}: an idempotent producer allows at most 5"
             if not self.number("retries"):
                 yield f"{self.spelling('retries')}: an idempotent producer needs at least 1"
+            if self.number("queue.buffering.backpressure.threshold") > 1:
+                yield "queue.buffering.backpressure.threshold: an idempotent producer needs 1"
+            if self.text("queuing.strategy") != "fifo":
+                yield "queuing.strategy: an idempotent producer needs fifo"
         elif self.is_transactional:
             yield "enable.idempotence: transactions need idempotence"
+        elif self.flag("enable.gapless.guarantee"):
+            yield "enable.gapless.guarantee: it needs enable.idempotence: true"
 
     def _at_least(self, name: str, other: str, margin: int = 0) -> Iterator[str]:
         if self.number(name) < (lowest := self.number(other) + margin):
             yield f"{self.spelling(name)}: {self.text(name)} must be at least {lowest}, because of {self.limit(other)}"
 
-    def changed(self, support: Support) -> list[str]:
-        """Return the stated configs with some support whose value is not the default."""
-        stated = [name for name in self.stated if PROPERTIES[name].support == support]
-        return [name for name in stated if self.text(name) != PROPERTIES[name].default]
+    def changed(self, support: Support, names: Collection[str]) -> list[str]:
+        """Return those of some configs that have a support, and a value that acts differently from the default."""
+        stated = [name for name in self.stated if name in names and PROPERTIES[name].support == support]
+        return [name for name in stated if not self._acts_like_default(name)]
+
+    def _acts_like_default(self, name: str) -> bool:
+        match name:
+            case "api.version.request":  # librdkafka sends the request anyway if the fallback release supports it
+                return self.flag(name) or not str(self.text("broker.version.fallback")).startswith(
+                    _WITHOUT_API_VERSIONS
+                )
+            case "coordinator.query.interval.ms":  # an earlier query could end the wait for a silent coordinator
+                return self.number(name) >= int(PROPERTIES[name].default or 0)
+            case "topic.metadata.refresh.fast.interval.ms":  # it can only delay a refresh, and by no more than this
+                return self.number(name) <= LIBRDKAFKA.scan_interval_ms
+        return self.text(name) == PROPERTIES[name].default

@@ -34,6 +34,7 @@ _COMMON = {
     "reconnect.backoff.max.ms": "reconnect.backoff.max.ms",
     "reconnect.backoff.ms": "reconnect.backoff.ms",
     "request.timeout.ms": "socket.timeout.ms",
+    "response.bytes.max": "receive.message.max.bytes",
     "retry.backoff.max.ms": "retry.backoff.max.ms",
     "retry.backoff.ms": "retry.backoff.ms",
     "socket.connection.setup.timeout.max.ms": "socket.connection.setup.timeout.ms",
