@@ -191,6 +191,9 @@ class Requests:
             return None
         event, broker = failure.event, run.name(failure.event.broker)
         kind, configs = _TIMEOUT_KINDS[event.phase], reported_configs(self._client, event.limit)
+        if configs == run.client_configs(self._client, "delivery.timeout.ms"):
+            # librdkafka ends a request when its oldest record expires. Only an earlier timeout would have saved that.
+            kind, configs = "expiring-request", run.client_configs(self._client, "request.timeout.ms")
         reason = Reason(kind, self._client, (broker,), configs=configs, detail=event.timed_out, evidence=(failure,))
         return reason.because(causes_of(failure))
 
@@ -332,6 +335,9 @@ class Requests:
         is_backing_off = failure is not None and now.is_before(failure.time_us + backoff_us)
         if failure and is_backing_off and not self.is_served_since(now, failure.time_us):
             broker = run.name(failure.event.broker)
+            attempt = self._timeout_wait(now, of_any_broker=True)
+            if attempt and attempt.parties == (broker,):
+                return attempt
             causes = causes or faults.obstacles(run, Now(failure.time_us, 0), broker, self._client)
             if (again := now.next(self._failures)) and again.time_us < failure.time_us + backoff_us:
                 moved = faults.operations(run, now.time_us, "readdress", leader)

@@ -110,6 +110,7 @@ _PARTS = {
     "connect-timeout": "{subject} tries to connect to {parties} until that times out",
     "handshake-timeout": "{subject} connects to {parties}, and waits until the handshake times out",
     "request-timeout": "{subject} waits until its {detail} request to {parties} times out",
+    "expiring-request": "{subject} waits for a response from {parties}. A record expires before its request times out",
     "silent-leader": "{subject} waits for a response from {parties}, even if {partitions} gets another leader",
     "former-leader": "{subject} still waits for a response from {parties}, which no longer leads {partitions}",
     "stale-leader": "{subject} gets {partitions} next, but will wait for {parties} even if another broker leads",
