@@ -70,13 +70,13 @@ def test_record_that_still_waits_at_the_end_is_pending_and_counts_in_full():
 
 
 @pytest.mark.thorough
-def test_failed_send_leaves_a_limit_undecided_and_its_group_is_out_meanwhile():
+def test_failed_send_violates_a_limit_and_its_group_is_out_meanwhile():
     steps = "steps: [{id: s, at: 1s, isolate: shop, for: 4s}]" + expecting("delay(shop) < 2s", "outage(worker) < 3s")
     result = run(SHOP + WORKER + steps, ONE_REPLICA, SHORT_TIMEOUTS)
     shop = delay_of(result, "shop")
     assert shop.failed == result.failed + result.unknown == sum(sends.count for sends in shop.errors) > 0
     assert (sum(shop.lane.failed), sum(shop.lane.unknown)) == (result.failed, result.unknown)
-    assert outcomes(result, 2) == ["unknown", "violated"] and "sends of shop failed" in result.checks[0].detail
+    assert outcomes(result, 2) == ["violated", "violated"] and "delivery.timeout.ms=1000" in result.checks[0].detail
 
 
 @pytest.mark.thorough

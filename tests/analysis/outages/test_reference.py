@@ -7,6 +7,7 @@ import logging
 import sys
 from collections import Counter
 from dataclasses import replace
+from math import inf
 from random import Random
 from typing import NamedTuple
 from unittest.mock import patch
@@ -94,9 +95,13 @@ def generate(seed):
     return Case(document, rate, (window_ms[0] / 1000, window_ms[1] / 1000), kind == "transactional")
 
 
+def open_time_s(case):
+    return TRANSACTION_S + 1 / case.rate if case.is_transactional else 0
+
+
 def expected_ranges(case, rows, exits_s, window):
     """Return the least and the greatest value of each term that has something to measure in a window."""
-    open_s = TRANSACTION_S + 1 / case.rate if case.is_transactional else 0
+    open_s = open_time_s(case)
     ranges = {}
     for client, end in ("p", "ended_s"), ("r", "read_s"):
         if delays := reference.lengths(reference.waits(rows, end, exits_s[client]), window, 1 + open_s):
@@ -150,6 +155,9 @@ def comparisons(seed):
             value_ms = parse_expression(term, WORDS).numbers[0](replace(scope, window=window_us))
             yield Comparison(term + label, None if value_ms is None else value_ms / 1000, low, high)
     ranges = expected_ranges(case, rows, exits_s, case.window)
+    given_up = reference.waits([row for row in rows if row["send"] != "acknowledged"], "ended_s", exits_s["p"])
+    if reference.lengths([wait for wait in given_up if wait[1] < exits_s["p"]], case.window, 1 + open_time_s(case)):
+        ranges["delay(p)"] = inf, inf
     for stated, check in zip(case.document["expect"], run.result.checks, strict=False):
         term = stated["always"].partition(" <")[0]
         if term in ranges and check.outcome != "unknown":

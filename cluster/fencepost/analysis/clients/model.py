@@ -137,6 +137,8 @@ class Send(Struct, eq=False):
     """How long before `ended_us` the broker responded, if the producer defers its reports. Without a `batch`, this is
     only a bound: the send was still pending when the producer was polled before."""
     error: str = ""
+    limits: tuple[str, ...] = ()
+    """The configs that made a workload's producer give up, each as `name=value`."""
     offset: int = -1
     stage: SendStage = "sent"
     blocked_us: int = 0

@@ -200,7 +200,7 @@ class Workloads:
     def _on_failed(self, traced: Traced, event: RecordFailed | RecordUnknown) -> None:
         """End a send that has failed or whose outcome is unknown. One that the run's end cut off is no failure."""
         send = self._end(traced, event, "failed" if isinstance(event, RecordFailed) else "unknown")
-        send.error = event.error
+        send.error, send.limits = event.error, event.limits
         send.is_cut_off = event.error == _CANCELLED or (self._is_run_ending and event.error in CLIENT_EXITS)
         send.is_lost = traced.node in self._lost and event.error in CLIENT_EXITS
         if isinstance(event, RecordFailed):

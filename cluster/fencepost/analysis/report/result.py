@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from math import inf
 from typing import Any, Literal
 
 from fencepost.analysis.account.harm import Harm
@@ -60,11 +61,13 @@ class Margin:
     """Whether a figure that equals the limit fails."""
     is_lower_bound: bool = False
     """Whether the run ended before the time that the figure measures did."""
+    is_endless: bool = False
+    """Whether a record is never going to be acknowledged or processed. The figure is then a lower bound."""
 
     @property
     def excess(self) -> float:
         """How far the figure is beyond the limit. It is negative if there is room."""
-        difference = self.figure - self.limit
+        difference = inf if self.is_endless else self.figure - self.limit
         return {"upper": difference, "lower": -difference, "exact": abs(difference)}[self.bound]
 
 

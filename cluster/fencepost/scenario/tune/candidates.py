@@ -97,7 +97,7 @@ class Candidates:
             is_main = not of_records.isdisjoint(remedy.harms) and "wait" not in remedy.harms
             rank = MAIN if is_main else STRUCTURAL
             yield from self._of_remedy(plan, remedy, CURE if remedy.removes_cause else rank)
-        only_waits_fail = all(check.margin and check.margin.unit == "s" for check in trial.failures)
+        only_waits_fail = all(check.waited_too_long for check in trial.failures)
         for config in (*trial.main_configs, *trial.configs):
             if not (paths := _paths_of(plan, config)):
                 continue

@@ -262,6 +262,8 @@ def _cell(measured: Measured | None) -> str:
 
 
 def _figure(margin: Margin) -> str:
+    if margin.is_endless:
+        return "no end"
     amount = wait_text(margin.figure) if margin.unit else f"{round(margin.figure, 2):,g}"
     return f"over {amount}" if margin.is_lower_bound else amount
 

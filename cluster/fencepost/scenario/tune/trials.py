@@ -35,6 +35,9 @@ UNUSABLE = (REJECTED, CRASHED)
 _AIM = 0.75
 """The share of its limit at which a first guess aims a wait. Other seeds wait longer."""
 
+_ENDLESS_PENALTY = 20
+"""Higher than that of any wait that ends, so that it is progress if a producer no longer gives up."""
+
 _SMALLEST = {"s": 0.001, "": 1}
 """By unit, what is added to a figure and to its limit, because either may be zero."""
 
@@ -65,12 +68,20 @@ class Checked(NamedTuple):
     harms: tuple[str, ...] = ()
 
     @property
+    def waited_too_long(self) -> bool:
+        """Whether it fails on the length of a wait. An endless one may need a longer timeout, and not a shorter one."""
+        margin = self.margin
+        return not self.passes and margin is not None and margin.unit == "s" and not margin.is_endless
+
+    @property
     def penalty(self) -> float:
         """0 if it passes. Otherwise 1, plus the logarithm of the factor by which its figure misses the limit."""
         if self.passes:
             return 0
         if self.margin is None or self.margin.excess < 0:
             return 1
+        if self.margin.is_endless:
+            return _ENDLESS_PENALTY
         figure, limit = (
             abs(number) + _SMALLEST[self.margin.unit] for number in (self.margin.figure, self.margin.limit)
         )
@@ -159,7 +170,7 @@ def _trial_of(run: RunSpec, plan: Plan, finished: runner.Run) -> TuneTrial:
     configs = tuple(dict.fromkeys(config for account in result.accounts for config in account.configs))
     account, cause = tuple(harm_lines(result.accounts)), cause_of(first) if first.harm else ""
     target_roles = target_roles_of(result.accounts, firings)
-    exceeded = _wait_margins(check for check in checks if not check.passes)
+    exceeded = _wait_margins(check for check in checks if check.waited_too_long)
     shares = tuple(share for each in result.accounts for share in _needed_shares(each, exceeded))
     return TuneTrial(
         run, checks, suspects.configs, configs, suspects.links, account, cause, target_roles, firings, shares

@@ -27,6 +27,7 @@ from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.handlers import Handlers
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.thresholds import HANDOVER_US, OUTAGE_US, TRANSACTION_US_MAX
+from fencepost.analysis.outages.tracking.given_up import GivenUpSends
 from fencepost.analysis.outages.tracking.unsent import UnsentRecords
 from fencepost.analysis.outages.wait_rules import is_same_wait, shortest_outage_us, waiting_since_us
 from fencepost.analysis.outages.wait_times import PartitionWaits, Waiting, WaitTimes, Window
@@ -95,6 +96,7 @@ class ProducerWaits:
         self.delays_without_acks = WaitTimes()
         """The same for successful sends with acks=0, which say nothing about a record's arrival."""
         self.unsent = UnsentRecords()
+        self.given_up = GivenUpSends()
         self.has_offsets = False
         """Whether any of its sends was acknowledged with an offset."""
         self.transaction_us = 0
@@ -120,6 +122,13 @@ class ProducerWaits:
     @property
     def transactional_id(self) -> str:
         return self.client.transactional_id
+
+    def given_up_in(self, window: Window) -> list[Send]:
+        """Return the sends in a window that it gave up on. With acks=0, it does not wait for acknowledgements."""
+        if self.may_use_acks_0:
+            return []
+        sends = self.given_up.without_repeated(self.client.pending.values())
+        return [send for send in sends if window.includes(send.called_us, send.ended_us, self.expected_delay_us)]
 
     def failed_topics(self, window: Window) -> set[str]:
         """Return the topics to which a send failed in a window."""
@@ -536,6 +545,7 @@ class ProducerOutages:
             producer.shortest_outage_us, producer.topic = shortest_outage_us(event), event.writes
             producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
             producer.may_use_acks_0 |= self._state.setting.client(name).acks == "0"
+            producer.given_up.redoes_transactions = bool(event.reads and event.transactional_id)
             producer.unsent.set_load(event.rate, event.count, now_us)
 
     def _on_called(self, send: Send) -> None:
@@ -553,10 +563,10 @@ class ProducerOutages:
         """
         if send.is_abandoned or send.is_lost:
             return
-        if (producer := self._by_client.get(send.producer)) is not None:
+        if send.producer in self._by_client or send.producer.name not in OWN_CLIENTS:
+            producer = self._waits_of(send.producer)
             producer.ended(send)
-        elif send.producer.name not in OWN_CLIENTS:
-            self._waits_of(send.producer).ended(send)
+            producer.given_up.on_ended(send, is_run_ending=self.is_run_ending)
 
     def _on_interrupted(self, interruption: Interruption) -> None:
         if (producer := self._by_client.get(interruption.client)) is not None:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from math import inf
 
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.outages.queries.limits import longest_wait
 from fencepost.analysis.outages.wait_times import Window
 from fencepost.analysis.report import CheckResult
@@ -72,6 +73,14 @@ def with_wait(result: CheckResult, condition: Expression, scope: Scope, start_us
     return replace(result, wait=CheckedWait(wait.kind, wait.name, start_s, end_s))
 
 
+def with_given_up_send(result: CheckResult, send: Send, start_us: int) -> CheckResult:
+    """Make a send that its producer gave up on the subject of a violated limit."""
+    name = send.producer.subject
+    start_s, end_s = (round((time_us - start_us) / US_PER_SECOND, 3) for time_us in (send.called_us, send.ended_us))
+    figures = tuple(Figure(kind, send.producer.application or name) for kind in _SEND_ERRORS)
+    return replace(result, wait=CheckedWait("producer", name, start_s, end_s), figures=figures)
+
+
 def with_subjects(result: CheckResult, check: PlannedCheck) -> CheckResult:
     """Add the figures, the partition and the group that a check is about."""
     partition, group = _first_argument(check, _OF_REPLICAS), _first_argument(check, _OF_REBALANCES)
@@ -79,7 +88,7 @@ def with_subjects(result: CheckResult, check: PlannedCheck) -> CheckResult:
     partition = partition or next((term.subject for term in terms if term.subject_kind == "partition"), "")
     figures = tuple(
         figure._replace(subject=subject)
-        for figure in _figures(check)
+        for figure in (*_figures(check), *result.figures)
         for subject in (figure.subject, *check.instances.get(figure.subject, ()))
     )
     reads_isr = check.expression is not None and check.expression.reads_isr

@@ -8,10 +8,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from math import inf
+from operator import attrgetter
 from typing import NamedTuple
 
 from fencepost.analysis.causes.skips import UnrequestedSkips
 from fencepost.analysis.clients.group_values import has_been_active
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.clients.remedies import WATCH_CONSUMER
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.invariants.registry import INVARIANTS
@@ -19,12 +21,15 @@ from fencepost.analysis.outages.queries.limits import unseen_latency_us
 from fencepost.analysis.outages.queries.skipped_records import Skip, skips_among, skips_by_reset
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.analysis.report import CheckResult, Outcome
+from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
 from fencepost.lab.quantities import seconds_text
-from fencepost.scenario.language.conditions.expressions import Expression, Scope
+from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity
 from fencepost.scenario.language.conditions.values import TOTALS
 from fencepost.scenario.language.planning.plan import PlannedCheck
+from fencepost.scenario.run.checks.checked_figures import with_given_up_send
 from fencepost.scenario.run.checks.lower_bounds import LongerWaits, untried_client
+from fencepost.scenario.run.checks.margins import endless_margin
 from fencepost.scenario.run.checks.run_end import RunEnd
 from fencepost.scenario.run.checks.runner_stalls import RunnerStalls, may_have_changed
 from fencepost.scenario.run.checks.skipped_time import doubt_about_check
@@ -106,6 +111,10 @@ class Doubt(NamedTuple):
     reason: str
     outcome: Outcome = "unknown"
     is_pending: bool = False
+    is_endless: bool = False
+    """Whether it violates a limit with a wait that never ends."""
+    given_up: Send | None = None
+    """The send that has this wait."""
 
 
 def settle(found: Found) -> CheckResult:
@@ -113,6 +122,10 @@ def settle(found: Found) -> CheckResult:
     for rule in DOUBTS:
         if (doubt := rule(found)) is not None and doubt.reason:
             result = replace(found.result, violations=(), violation_count=0, sightings=(), observed="")
+            if doubt.is_endless:
+                result = replace(result, margin=endless_margin(result))
+            if doubt.given_up is not None:
+                result = with_given_up_send(result, doubt.given_up, found.evaluator.start_us)
             return replace(
                 result, outcome=doubt.outcome, detail=doubt.reason, pending=doubt.is_pending, unseen=found.is_exempt
             )
@@ -146,23 +159,51 @@ def no_records(found: Found) -> Doubt | None:
     return None
 
 
-def skipped_record(found: Found) -> Doubt | None:
-    """A delay lasts until a record is processed, so one that its reader skipped exceeds every limit."""
+def _unbroken_delay_limits(found: Found) -> list[Sensitivity]:
+    """Return the `delay` terms that an endless wait would take beyond their limits, unless a measured one has."""
     check, condition = found.check, found.condition
     if check is None or condition is None or check.kind == "sometimes" or found.result.outcome == "violated":
-        return None
-    scope, skips = found.scope, found.run.skips
+        return []
+    scope, is_violated_if = found.scope, check.kind == "never"
+    delays = (side for side in condition.sensitivities if side.term.measure == "delay")
+    return [side for side in delays if side.is_true_at(scope, inf) == is_violated_if]
+
+
+def given_up_send(found: Found) -> Doubt | None:
+    """A delay lasts until a record is acknowledged, so a send that its producer gave up on exceeds every limit."""
+    scope, stalls = found.scope, found.run.limits.stalls
     if scope.outages is None:
         return None
+    for side in _unbroken_delay_limits(found):
+        producers = scope.outages.sends.named(side.term.name) if "producer" in side.term.kinds else []
+        given_up = (send for producer in producers for send in producer.given_up_in(scope.window))
+        if sends := [send for send in given_up if not stalls.overlap(send.called_us, send.ended_us)]:
+            first = min(sends, key=attrgetter("ended_us"))
+            reason = f"{_giving_up(side.term.name, first, sends)}, so {shown(side.text)} has no end"
+            may_be_repeated = first.producer.source == "history" and found.run.longer.heal_us is None
+            return Doubt(reason, "violated", is_pending=may_be_repeated, is_endless=True, given_up=first)
+    return None
+
+
+def _giving_up(producer: str, first: Send, sends: Sequence[Send]) -> str:
+    """Name the settings that ended the sends, or else the first one's error. A probe is in no count."""
+    settings = dict.fromkeys(limit for send in sends for limit in send.limits)
+    cause = f"due to {listed(list(settings))}" if settings else f"with {shown(first.error)}"
+    counted = sum(not send.is_probe for send in sends)
+    return f"{shown(producer)} gave up on {count(counted, 'send') if counted else 'a send in overtime'} {cause}"
+
+
+def skipped_record(found: Found) -> Doubt | None:
+    """A delay lasts until a record is processed, so one that its reader skipped exceeds every limit."""
+    check, scope, skips = found.check, found.scope, found.run.skips
+    if check is None or scope.outages is None:
+        return None
     doubt = None
-    for side in condition.sensitivities:
-        is_limit = side.term.measure == "delay" and side.is_true_at(scope, inf) == (check.kind == "never")
-        if not is_limit:
-            continue
+    for side in _unbroken_delay_limits(found):
         for reader in scope.outages.reads.named("group" if side.term.kinds == ("group",) else "client", side.term.name):
             certain = (*skips_among(skips.certain, reader), *skips_by_reset(scope.outages, reader))
             if skip := _first_in_scope(certain, check, found.evaluator.moments):
-                return Doubt(f"{skip.message}, so {shown(side.text)} has no end", "violated")
+                return Doubt(f"{skip.message}, so {shown(side.text)} has no end", "violated", is_endless=True)
             if skip := _first_in_scope(skips_among(skips.possible, reader), check, found.evaluator.moments):
                 doubt = Doubt(f"{skip.message}, perhaps by a seek. {WATCH_CONSUMER}")
     return doubt
@@ -352,6 +393,7 @@ DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     trace_gap,
     unseen_rebalances,
     no_records,
+    given_up_send,
     skipped_record,
     running_timer,
     uncertain_outage,

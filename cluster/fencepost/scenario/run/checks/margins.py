@@ -49,6 +49,13 @@ def margin_of_condition(
     return Margin(figure, limit, "", _bound(check, term), is_strict)
 
 
+def endless_margin(result: CheckResult) -> Margin | None:
+    """Return the margin of a limit on a wait that never ends. That of a deadline does not measure the wait."""
+    if result.margin is None or result.kind == "eventually":
+        return None
+    return replace(result.margin, is_lower_bound=True, is_endless=True)
+
+
 def _figure(result: CheckResult, check: PlannedCheck, term: Term, scope: Scope) -> Value:
     if result.term_values:
         return result.term_values[0][1]

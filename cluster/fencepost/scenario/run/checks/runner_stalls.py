@@ -77,6 +77,10 @@ class RunnerStalls:
         """Those that are as long as an outage."""
         return [stall for stall in self.noticed if stall.length_us >= OUTAGE_US]
 
+    def overlap(self, began_us: int, ended_us: int) -> bool:
+        """Whether a long one falls into a period."""
+        return any(stall.began_us < ended_us and began_us < stall.began_us + stall.length_us for stall in self.long)
+
     @property
     def text(self) -> str:
         """A description of the long ones, or else of all."""
