@@ -21,8 +21,8 @@ from fencepost.cli.runs import single_run
 from fencepost.course.assignments.catalogue import ASSIGNMENTS
 from fencepost.course.progress import save_answer
 from fencepost.lab import LabError, numbered_cluster, output_files
+from fencepost.lab.authorship import MANIFEST
 from fencepost.lab.output_files import (
-    MANIFEST,
     free_path,
     replacing,
     require_own,
@@ -58,6 +58,8 @@ COMMANDS = [
     ("run variants.yaml --all-variants --report out", "out/fast"),
     ("run mine.yaml --on sim,local --report out", "out/local/events.jsonl"),
     ("run mine.yaml --vary acks=1,all --report out", "out/sweep.csv"),
+    ("run mine.yaml --records BUILD_NUMBER", "BUILD_NUMBER"),
+    ("up --port 0 --ready-file BUILD_NUMBER", "BUILD_NUMBER"),
     ("run mine.yaml --records mine.yaml", "mine.yaml"),
     ("run mine.yaml --records other.yaml", "other.yaml"),
     ("run mine.yaml --records customers.csv", "customers.csv"),
@@ -124,6 +126,7 @@ def project(tmp_path, monkeypatch):
     (folder / "class").mkdir(parents=True)
     (folder / "class" / "ann.json").write_text(json.dumps(PROGRESS))
     (folder / "mine.yaml").write_text(SCENARIO)
+    (folder / "BUILD_NUMBER").write_text("4711\n")
     (folder / "variants.yaml").write_text(SCENARIO + "variants: {fast: {patch: {}}}\n")
     (folder / "checked.yaml").write_text(SCENARIO + "expect: [{finally: delay(shop) < 1s}]\n")
     return folder
@@ -257,7 +260,7 @@ def test_two_outputs_cannot_share_a_place(project, command):
 def test_named_files_may_be_in_a_new_report_folder(project):
     command = "run mine.yaml --report new/out --summary new/out/answer.md --records new/records.csv"
     assert [run(project, command).returncode for _ in range(2)] == [0, 0]
-    assert_rejected_without_change(project, "run mine.yaml --records new/out/events.jsonl", "holds something else")
+    assert_rejected_without_change(project, "run mine.yaml --records new/out/events.jsonl", "did not write it")
 
 
 @pytest.mark.thorough
@@ -460,10 +463,49 @@ def test_pytest_plugin_replaces_only_its_own_report(project):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "command", ["run mine.yaml --no-report --records own.json", "grade class --output class/own.md"]
+    "command",
+    [
+        "run mine.yaml --no-report --records own.json",
+        "grade class --output class/own.md",
+        "export out --only isr-of-one --jobs 1 --notes own.html",
+    ],
 )
-def test_named_output_is_replaced_whatever_its_suffix(project, command):
+def test_named_output_is_replaced_until_it_is_edited(project, command):
     assert [run(project, command).returncode for _ in range(2)] == [0, 0]
+    with (project / command.split()[-1]).open("a") as file:
+        file.write("my own remark\n")
+    assert_rejected_without_change(project, command, "edited since")
+
+
+@pytest.mark.parametrize("write", [output_files.write_signed, output_files.write_with_receipt])
+@pytest.mark.parametrize("text", ["1\n", "<!-- a -->\r\nb\rc", "é" * (3 << 20)], ids=["number", "returns", "large"])
+def test_file_that_is_edited_after_its_check_is_kept(project, write, text):
+    path = project / "own"
+    for _ in range(2):
+        write(path, text)
+    path.write_bytes(edited := b"2" + path.read_bytes())
+    with pytest.raises(LabError, match="edited since"):
+        write(path, text)
+    assert path.read_bytes() == edited
+
+
+def test_receipt_is_only_for_its_own_path(project):
+    output_files.write_with_receipt(project / "ready", "4711\n")
+    with pytest.raises(LabError, match="did not write it"):
+        output_files.require_replaceable(project / "BUILD_NUMBER")
+
+
+def test_unwritable_home_does_not_fail_an_output(project, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(project / "mine.yaml"))
+    output_files.write_with_receipt(project / "own.csv", "a\n")
+    assert (project / "own.csv").read_text() == "a\n"
+
+
+@pytest.mark.thorough
+def test_full_disk_of_the_records_restores_no_earlier_result(with_result, monkeypatch):
+    monkeypatch.setattr(output_files, "_write_new", Mock(side_effect=OSError(errno.ENOSPC, "No space left on device")))
+    assert run(with_result, "run mine.yaml --report out --records records.csv").returncode == 4
+    assert_no_earlier_result(with_result)
 
 
 @pytest.mark.thorough

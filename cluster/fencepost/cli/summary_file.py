@@ -15,7 +15,7 @@ from fencepost.lab.output_files import (
     is_signed,
     reject_input,
     require_places,
-    require_signed,
+    require_replaceable,
     write_signed,
 )
 
@@ -103,7 +103,7 @@ def prepare_summary(path: Path | None, folder: Path | None = None, patterns: Col
     if _is_step_summary(path):
         reject_input(path)
     else:
-        require_signed(path)
+        require_replaceable(path)
 
 
 def write_summary(path: Path, summary: MarkdownSummary, programs: Iterable[Document] = ()) -> None:

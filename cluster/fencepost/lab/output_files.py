@@ -4,8 +4,8 @@ A command checks all its outputs after it has read its inputs and before its wor
 a rejected command has changed nothing. There are four kinds of output:
 
     Files in a folder, such as a run's     `require_folder`, and then `writing` or `write_own`
-    A file that the user names             `require_replaceable`, and then `write_named`
-    A Markdown file that the user names    `require_signed`, and then `write_signed`
+    Markdown or HTML that the user names   `require_replaceable`, and then `write_signed`
+    Any other file that the user names     `require_replaceable`, and then `write_with_receipt`
     A file that the user will edit         `require_new`, and then `create`
 
 `require_places` checks that named files can be written, and that no two outputs collide.
@@ -13,14 +13,14 @@ a rejected command has changed nothing. There are four kinds of output:
 An earlier result must not pass for this command's, however the command ends. So work that leads to a verdict runs
 inside `replacing` or `replacing_named`, which remove that result first, and restore it only if the input is rejected.
 
-Each folder has a manifest with the checksums of the files that Fencepost wrote there. Any other file is the user's,
-including one that was edited since. `text_files` knows which files the command reads.
+`authorship` knows which files Fencepost wrote. Any other file is the user's, including one that was edited since.
+`text_files` knows which files the command reads.
 """
 
 from __future__ import annotations
 
+import errno
 import glob
-import json
 import os
 import re
 import shutil
@@ -33,27 +33,24 @@ from itertools import count, takewhile
 from pathlib import Path
 
 from fencepost.base.plain_text import shown
+from fencepost.lab.authorship import (
+    HIDDEN_MANIFEST,
+    MANIFEST,
+    checksums_of,
+    has_receipt,
+    has_signature,
+    is_in_manifest,
+    read_manifest,
+    signed,
+    write_manifest,
+    write_receipt,
+)
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.lab.text_files import is_input
-from fencepost.runtime.atomic_files import write_atomically
 
-MANIFEST = "fencepost-files.json"
-_HIDDEN_MANIFEST = f".{MANIFEST}"
-"""Its name in the folders of release 0.12.0."""
-
-_Checksums = dict[str, int | None]
-"""By file name. A pattern has None while its files are being written, so that a killed command still owns them."""
-
-_BLOCK_BYTES = 1 << 20
 _NAME_BYTES_MAX = 200
 _UNSAFE_NAME = re.compile(r"^\.|^$|[/\\\x00-\x1f\ud800-\udfff]")
-
-_HEAD_BYTES = 4 << 20
-_PAGE = "<title>[^<]* · Fencepost</title>"
-_READY_FILE = r"\A\d+\n\Z"
-_TABLE = r'\Aclient,topic,partition,offset,|\A\ufeff"file","student",'
-"""The header of `run --records` or of `grade --output`."""
-_SIGNATURE = "<!-- Written by Fencepost, which replaces this file unless it is edited. {:08x} -->\n"
+_NO_ROOM = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 
 
 def require_folder(folder: Path, patterns: Collection[str]) -> None:
@@ -85,10 +82,10 @@ def require_own(folder: Path, patterns: Iterable[str]) -> None:
     paths = _matches(folder, patterns)
     for path in paths:
         reject_input(path, "Choose another folder.")
-    if foreign := [path for path in paths if not _is_in_manifest(path)]:
+    if foreign := [path for path in paths if not is_in_manifest(path)]:
         names = shown(", ".join(map(str, foreign)), 300)
         cause = f"The output would replace files that Fencepost did not write, or that were edited since: {names}."
-        if _read_manifest(foreign[0].parent) is None:
+        if read_manifest(foreign[0].parent) is None:
             cause = f"The output would replace files that no {MANIFEST} lists as Fencepost's: {names}."
         raise LabError(cause, "Choose another folder, or move them.", USAGE)
 
@@ -161,7 +158,7 @@ def replacing_named(path: Path | None, is_rejection: Callable[[Exception], bool]
 def _backup(folder: Path, patterns: Collection[str]) -> Iterator[Callable[[], None]]:
     """Copy Fencepost's files that match some patterns, and yield a function that restores the folder."""
     parents = _parents(patterns)
-    manifests = [f"{parent}/{name}" for parent in parents for name in (MANIFEST, _HIDDEN_MANIFEST)]
+    manifests = [f"{parent}/{name}" for parent in parents for name in (MANIFEST, HIDDEN_MANIFEST)]
     earlier_files = [*filter(_is_replaceable, _matches(folder, patterns)), *_matches(folder, manifests)]
     earlier_folders = _matches(folder, parents)
     missing_folders = list(takewhile(lambda path: not path.exists(), (folder, *folder.parents)))
@@ -188,13 +185,13 @@ def writing(folder: Path, patterns: Collection[str]) -> Iterator[None]:
     """Create a folder, and record the files in it that match some patterns as Fencepost's. Raises OSError too."""
     require_own(folder, patterns)
     folder.mkdir(parents=True, exist_ok=True)
-    _write_manifest(folder, (_read_manifest(folder) or {}) | dict.fromkeys(patterns))
+    write_manifest(folder, (read_manifest(folder) or {}) | dict.fromkeys(patterns))
     try:
         yield
     finally:
-        earlier = _read_manifest(folder) or {}
+        earlier = read_manifest(folder) or {}
         kept = {name: checksum for name, checksum in earlier.items() if name not in patterns}
-        _write_manifest(folder, kept | _checksums(_matches(folder, patterns)))
+        write_manifest(folder, kept | checksums_of(_matches(folder, patterns)))
 
 
 def write_own(path: Path, content: str | bytes) -> None:
@@ -238,8 +235,11 @@ def safe_name(name: str, reserved: Collection[str] = ()) -> str:
 def require_replaceable(path: Path) -> None:
     """Check that a file which the user named is no input of the command, and is new, empty or an earlier output."""
     reject_input(path)
-    if path.is_file() and not _is_generated(path):
-        raise LabError(f"{path} already exists, and holds something else.", "Choose another name, or delete it.", USAGE)
+    with _writable(path):
+        has_content = path.is_file() and path.stat().st_size > 0
+        if has_content and not has_receipt(path) and not has_signature(path):
+            cause = f"{path} already exists, and Fencepost did not write it, or it was edited since."
+            raise LabError(cause, "Choose another name, or delete it.", USAGE)
 
 
 def require_folder_of(path: Path) -> None:
@@ -254,7 +254,7 @@ def require_folder_of(path: Path) -> None:
 
 
 def write_named(path: Path, text: str, encoding: str = "utf-8") -> None:
-    """Write a file that the user named. If the disk is full, the file keeps its content."""
+    """Write a file without checking whose it is. If the disk is full, the file keeps its content."""
     content = text.encode(encoding)
     with _writable(path):
         if path.is_file():
@@ -265,33 +265,24 @@ def write_named(path: Path, text: str, encoding: str = "utf-8") -> None:
             _write_new(path, content)
 
 
-def require_signed(path: Path) -> None:
-    """Check that a Markdown file is no input of the command, and is new, empty, or as `write_signed` left it."""
-    reject_input(path)
-    has_content = path.is_file() and path.stat().st_size > 0
-    if has_content and not is_signed(path):
-        cause = f"{path} already exists, and Fencepost did not write it, or it was edited since."
-        raise LabError(cause, "Choose another name, or delete it.", USAGE)
-
-
 def is_signed(path: Path) -> bool:
     """Whether a file is as `write_signed` left it."""
-    if not path.is_file():
-        return False
-    with _writable(path), path.open(encoding="utf-8-sig", errors="replace") as file:
-        content = file.read(_HEAD_BYTES)
-    text, _, _ = content.rpartition("<!--")
-    return content.rstrip() == _signed(text).rstrip()
+    with _writable(path):
+        return path.is_file() and has_signature(path)
 
 
-def write_signed(path: Path, markdown: str) -> None:
-    """Write a Markdown file that ends with its checksum, in a comment. It may have changed since it was checked."""
-    require_signed(path)
-    write_named(path, _signed(markdown))
+def write_signed(path: Path, text: str) -> None:
+    """Write Markdown or HTML that ends with its checksum, in a comment. It may have changed since it was checked."""
+    require_replaceable(path)
+    write_named(path, signed(text))
 
 
-def _signed(markdown: str) -> str:
-    return markdown + _SIGNATURE.format(zlib.crc32(markdown.encode()))
+def write_with_receipt(path: Path, text: str, encoding: str = "utf-8") -> None:
+    """Write a file that has no room for a signature. It may have changed since it was checked."""
+    require_replaceable(path)
+    write_named(path, text, encoding)
+    if path.is_file():
+        write_receipt(path)
 
 
 def reject_input(path: Path, remedy: str = "Choose another name.") -> None:
@@ -307,10 +298,9 @@ def append_named(path: Path, text: str) -> None:
 
 
 def write_page(path: Path, page: str) -> None:
-    """Check and write a report that a Python test named, and create its folder. Raises OSError too."""
-    require_replaceable(path)
+    """Check and write a page that the user named, and create its folder. Raises OSError too."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_named(path, page)
+    write_signed(path, page)
 
 
 def require_new(path: Path) -> None:
@@ -360,14 +350,10 @@ def _writable(path: Path, exit_code: int = USAGE) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise LabError(f"{path} cannot be written: {error.strerror}.", "Choose another place.", exit_code) from None
-
-
-def _is_generated(path: Path) -> bool:
-    """Whether a file is empty, or a page, table or ready file of Fencepost's."""
-    with path.open("rb") as file:
-        head = file.read(_HEAD_BYTES).decode(errors="replace")
-    return not head or re.search(f"{_PAGE}|{_READY_FILE}|{_TABLE}", head) is not None
+        cause = f"{path} cannot be written: {error.strerror}."
+        if error.errno in _NO_ROOM:  # no mistake of the user's, so no earlier result is restored
+            raise LabError(cause, "Free disk space, or choose another place.", COULD_NOT_START) from None
+        raise LabError(cause, "Choose another place.", exit_code) from None
 
 
 def _real(path: Path) -> Path:
@@ -392,39 +378,4 @@ def _matches(folder: Path, patterns: Iterable[str]) -> list[Path]:
 
 
 def _is_replaceable(path: Path) -> bool:
-    return _is_in_manifest(path) and not is_input(path)
-
-
-def _is_in_manifest(path: Path) -> bool:
-    if path.is_symlink() or not path.is_file():
-        return False
-    checksums = _read_manifest(path.parent) or {}
-    is_unfinished = any(checksum is None and fnmatchcase(path.name, name) for name, checksum in checksums.items())
-    return is_unfinished or (path.name in checksums and checksums[path.name] == _checksum(path))
-
-
-def _checksums(paths: Iterable[Path]) -> _Checksums:
-    return {path.name: _checksum(path) for path in paths if path.is_file()}
-
-
-def _checksum(path: Path) -> int:
-    checksum = 0
-    with path.open("rb") as file:
-        while block := file.read(_BLOCK_BYTES):
-            checksum = zlib.crc32(block, checksum)
-    return checksum
-
-
-def _read_manifest(folder: Path) -> _Checksums | None:
-    """Return None if the manifest is missing or damaged."""
-    path = folder / MANIFEST if (folder / MANIFEST).exists() else folder / _HIDDEN_MANIFEST
-    try:
-        checksums = json.loads(path.read_bytes())
-    except (FileNotFoundError, NotADirectoryError, ValueError):
-        return None
-    return checksums if isinstance(checksums, dict) else None
-
-
-def _write_manifest(folder: Path, checksums: _Checksums) -> None:
-    write_atomically(folder / MANIFEST, json.dumps(checksums, sort_keys=True) + "\n")
-    (folder / _HIDDEN_MANIFEST).unlink(missing_ok=True)
+    return is_in_manifest(path) and not is_input(path)

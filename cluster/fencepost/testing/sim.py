@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from fencepost.base.own_clients import LAB
 from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, topic_keys
 from fencepost.lab.operations.propagation import wait_until_in_effect
-from fencepost.lab.output_files import require_replaceable
+from fencepost.lab.output_files import require_replaceable, write_named
 from fencepost.lab.selectors import SelectorError
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.sim.loop import current_process
@@ -216,6 +216,8 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
     def report(self, path: str | Path) -> None:
         """Write the HTML report to this file once the run has ended."""
         require_replaceable(Path(path))
+        if Path(path).is_file():  # if the run is interrupted, an earlier report must not pass for its own
+            write_named(Path(path), "")
         self.report_paths.append(Path(path).absolute())
 
     @must_await

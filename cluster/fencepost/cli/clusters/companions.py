@@ -14,8 +14,8 @@ from fencepost.cli.clusters.sample_service import SampleService
 from fencepost.cli.show import say
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import name_flag
-from fencepost.lab.output_files import require_replaceable
-from fencepost.runtime.live.processes.health_port import HEALTHY, serving_health, write_ready_file
+from fencepost.lab.output_files import require_replaceable, write_with_receipt
+from fencepost.runtime.live.processes.health_port import HEALTHY, serving_health
 
 if TYPE_CHECKING:
     from fencepost.cli.clusters.settings import ClusterSettings
@@ -55,7 +55,7 @@ class Health:
 
     def announce(self) -> None:
         """Create the ready file."""
-        write_ready_file(self._ready_file, self._port)
+        write_with_receipt(self._ready_file, f"{self._port}\n")
 
 
 @dataclass(slots=True)

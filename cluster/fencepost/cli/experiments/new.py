@@ -97,9 +97,13 @@ def _save_experiment(file: Path, name: str, cluster: str, last_s: float | None) 
 
     prepare()
     experiment = read_experiment(cluster, name, last_s)
-    create(file, not_simulated(experiment, "the command was interrupted.").text)
+    draft = not_simulated(experiment, "the command was interrupted.").text
+    create(file, draft)
     typer.echo(f"Saved {file}.")
     saved = simulated(experiment)
+    if file.is_file() and file.read_bytes() != draft.encode():
+        cause = f"{file} was edited during its simulation, and keeps that edit."
+        raise LabError(cause, "To save the simulated version too, repeat the command with another name.", USAGE)
     write_named(file, saved.text)
     notes = [line for note in saved.notes for line in wrapped(note, 0, 2)]
     verdict = [line for remark in saved.verdict for line in wrapped(remark, 0, 2)]

@@ -13,7 +13,7 @@ from fencepost.cli.learning.export import NOTHING
 from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.cli.show import say
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import require_folder_of, require_replaceable, write_named
+from fencepost.lab.output_files import require_folder_of, require_replaceable, write_with_receipt
 from fencepost.lab.text_files import note_input
 
 if TYPE_CHECKING:
@@ -89,7 +89,7 @@ def grade(
     if output is None:
         sys.stdout.write(table)
     else:
-        write_named(output, table, "utf-8-sig")  # Excel needs the mark to recognize UTF-8
+        write_with_receipt(output, table, "utf-8-sig")  # Excel needs the mark to recognize UTF-8
     say(f"Files graded: {len(rows)}. With problems: {sum(bool(row['problems']) for row in rows)}.")
 
 

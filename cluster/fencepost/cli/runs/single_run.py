@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import io
 from collections.abc import Callable, Iterable
 from contextlib import nullcontext
 from dataclasses import dataclass
@@ -16,6 +17,7 @@ from fencepost.cli.runs.memory_cap import exit_at_memory_cap
 from fencepost.cli.runs.run_estimate import RunEstimate
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import ProgressLine
+from fencepost.lab.output_files import write_with_receipt
 from fencepost.scenario import Plan, Run, World, run_in
 from fencepost.scenario.language.keys.clients import Client
 
@@ -72,11 +74,17 @@ def run_and_save(
                 gc.collect()  # the report can reuse the memory of the cluster and the checks, which have cycles
                 kept.add(plan, done, recorder.messages, replay=replay)
             if records_file is not None:
-                from fencepost.analysis.report.csv_rows import save_csv
-                from fencepost.scenario.run.output.records import RECORD_COLUMNS, records_of
-
-                save_csv(records_of(done), records_file, RECORD_COLUMNS)
+                _write_records(done, records_file)
     return done
+
+
+def _write_records(done: Run, path: Path) -> None:
+    from fencepost.analysis.report.csv_rows import write_csv
+    from fencepost.scenario.run.output.records import RECORD_COLUMNS, records_of
+
+    table = io.StringIO()
+    write_csv(records_of(done), table, RECORD_COLUMNS)
+    write_with_receipt(path, table.getvalue())
 
 
 def narrator_of(plan: Plan) -> Narrator:

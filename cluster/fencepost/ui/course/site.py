@@ -22,7 +22,7 @@ from fencepost.course.lookup.index import build_index
 from fencepost.course.lookup.search import for_browser
 from fencepost.course.notes import RecordedLesson, teachers_notes
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.output_files import require_folder, safe_name, write_named, write_own
+from fencepost.lab.output_files import require_folder, safe_name, write_own, write_page
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, check_schema, read_document
 from fencepost.scenario.language.solutions import without_solution
@@ -118,8 +118,7 @@ def write_course(
         write_own(directory / "runs" / f"{name}.js", f'document.currentScript.dataset.packed = "{recording.packed}";\n')
     for task in tasks:
         write_own(directory / task.path.name, task_text(read_document(read_text(task.path))))
-    notes.parent.mkdir(parents=True, exist_ok=True)
-    write_named(notes, teachers_notes(texts))
+    write_page(notes, teachers_notes(texts))
     write_own(directory / "index.html", page)
     return sum(path.stat().st_size for path in directory.rglob("*") if path.is_file())
 
