@@ -581,6 +581,21 @@ def test_short_option_without_a_login_is_saved_as_it_is(monkeypatch, command):
         "npm_",
         "AIza",
         "eyJexample00.eyJexample.",
+        "eyJexample00..Example0.Example0.",
+        "ghs_1_eyJexample00.eyJexample.",
+        "glcbt-eyJexample00example00.eyJexample.",
+        "glpat-Example0Example0.01.",
+        "glrt-t1_Example0Example0Example0.",
+        "gldt-",
+        "glptt-",
+        "gloas-",
+        "ya29.",
+        "ya29.c.",
+        "xoxe.xoxp-1-",
+        "sk-admin-",
+        "hvs.",
+        "dp.st.dev.",
+        "SG.Example0Example0.",
     ],
 )
 def test_well_known_token_is_a_secret_in_any_argument(monkeypatch, prefix, argument):
@@ -610,6 +625,53 @@ def test_password_in_a_compose_command_is_masked(tmp_path, keys):
     (tmp_path / "compose.yaml").write_text("services:\n  app:\n    " + keys % "example$$77")
     mask = Mask.for_logs({"cwd": str(tmp_path), "compose": {"files": ["compose.yaml"], "services": ["app"]}})
     assert mask.in_text("shop example$77") == "shop **********"
+
+
+@pytest.mark.parametrize(
+    ("text", "saved"),
+    [
+        ("Use ya29.c.%s.", "Use {env:TOKEN}."),
+        ("ghp_%s.txt", "{env:TOKEN}.txt"),
+        ("own_eyJexample00.eyJexample.%s", "own_{env:TOKEN}"),
+    ],
+)
+def test_text_beside_a_token_is_saved(text, saved):
+    assert saved_program({"run": ["app", text % ("Example0" * 4)]})["run"] == ["app", saved]
+
+
+@pytest.mark.parametrize(
+    "name", ["totals.2.csv", "glft-report.csv", "ya29.txt", "s.readTheNextBatchOfOrders", "dp.st.yaml", "4b1d" * 10]
+)
+def test_name_that_begins_like_a_token_is_saved(name):
+    assert saved_program({"run": ["app", name]})["run"] == ["app", name]
+
+
+JAAS = 'PlainLoginModule required username="a" note="b;c" user_ann="%s" user_bob@shop=%s; user_id="customer17"'
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"sasl.jaas.config={JAAS}",
+        json.dumps({"jaas": JAAS}),
+        "KafkaServer {\n" + JAAS.replace(" ", "\n  ") + "\n};",
+        JAAS.replace(" ", " \\\n  "),
+    ],
+)
+def test_passwords_of_jaas_users_are_masked(tmp_path, text):
+    text %= ("example 77", "example88")
+    (tmp_path / "jaas.conf").write_text(text)
+    for program in ({"run": ["app", text]}, {"cwd": str(tmp_path), "config-files": ["jaas.conf"]}):
+        assert Mask.for_logs(program).in_text("example 77,example88,customer17") == "**********,*********,customer17"
+
+
+@pytest.mark.parametrize("kind", ["RSA PRIVATE KEY", "PGP PRIVATE KEY BLOCK"])
+def test_private_key_is_masked(tmp_path, kind):
+    line = "Example0" * 8
+    key = f"-----BEGIN {kind}-----\n\n{line}\n-----END {kind}-----\n"
+    (tmp_path / "key").write_text(key)
+    assert line not in str(saved_program({"run": ["app", "-k", key]}))
+    assert Mask.for_logs({"cwd": str(tmp_path), "config-files": ["key"]}).in_text(line) == "*" * len(line)
 
 
 def test_number_just_above_the_last_port_is_a_password():

@@ -15,6 +15,7 @@ from typing import NamedTuple
 from urllib.parse import unquote, unquote_plus
 
 from fencepost.scenario.language.programs.login_options import passwords_in_arguments, passwords_in_script
+from fencepost.scenario.language.programs.token_forms import TOKEN
 
 PLACEHOLDER = re.compile(r"\{[\w.:-]+\}")
 
@@ -74,24 +75,10 @@ _WITH_VALUES = (
     re.compile(r"""\bcurl\b[^|;&\n]{0,500}? -u[\w.@-]+:(?P<value>[^\s"']+)"""),
     re.compile(r"<(?P<name>[\w.-]{1,100})>(?P<value>[^<\n]+)</"),
 )
-_TOKEN_FORMS = (
-    r"(?:gh[opusr]_|github_pat_|glpat-|dckr_pat_|glsa_|shpat_|do[opr]_v1_)[\w-]{10,}",
-    r"(?:xox[abeprs]|xapp)-\d[\w-]{9,}",  # Slack
-    r"(?<=hooks\.slack\.com/services/)[\w/]{20,}",
-    r"(?:[sr]k_(?:live|test)|whsec)_\w{10,}",  # Stripe
-    r"sk-(?:(?:proj|ant|svcacct)-[\w-]{16,}|[A-Za-z0-9]{20,})",  # OpenAI, Anthropic
-    r"(?:npm_|hf_|dapi)[A-Za-z0-9]{30,}",
-    r"(?:AKIA|ASIA)[A-Z0-9]{16}\b",  # AWS
-    r"(?:AIza|ya29\.|GOCSPX-|pypi-AgE|hv[bs]\.)[\w-]{20,}",  # Google, PyPI, Vault
-    r"SG\.[\w-]{16,}\.[\w-]{16,}",  # SendGrid
-    r"cflt[A-Za-z0-9+/]{56,}",  # Confluent Cloud
-    r"eyJ[\w-]{8,}\.[\w-]{3,}\.[\w-]+",  # JWT
-)
-_PLAIN_NAME = r"[a-z_-]{1,23}(?![\w.+/-])"
-_TOKEN = re.compile(rf"(?:(?<![\w-])|(?<=(?<!\S)-[A-Za-z]))(?!{_PLAIN_NAME})(?:{'|'.join(_TOKEN_FORMS)})", re.ASCII)
-"""A token whose issuer gives it a recognizable prefix, unlike `gho_statistics`. It may follow a short option."""
+_LOGIN_MODULE = re.compile(r"LoginModule[\s\\]+(?:required|requisite|sufficient|optional)\b", re.IGNORECASE)
+_JAAS_OPTION_OR_END = re.compile(r"(?:\\[nt])?(?P<name>[\w.@-]{1,100})\s*=\s*|;|LoginModule\b")
 _SETTING = re.compile(rf"""\s*(?:export |- )?{_NAME}(?:\s*=|:\s)\s*{_SCHEME}?(?P<value>[^\s"'].*?)\s*""")
-_PRIVATE_KEY = re.compile(r"PRIVATE KEY-----(.*?)-----END", re.DOTALL)
+_PRIVATE_KEY = re.compile(r"PRIVATE KEY(?: BLOCK)?-----(.*?)-----END", re.DOTALL)
 _BASE64 = re.compile(r"[A-Za-z0-9+/]{10,}={0,2}")
 
 
@@ -126,7 +113,24 @@ def credentials_in(text: str) -> Iterator[Credential]:
     yield from _labeled_credentials(text)
     for password in passwords_in_script(text):
         yield from _checked(None, *password)
-    yield from (Credential("token", token[0], token.start()) for token in _TOKEN.finditer(text))
+    yield from (Credential("token", token[0], token.start()) for token in TOKEN.finditer(text))
+    yield from _jaas_passwords(text)
+
+
+def _jaas_passwords(text: str) -> Iterator[Credential]:
+    """In a JAAS entry, `user_NAME` has that user's password. Elsewhere, `user_id` and the like are no secrets."""
+    for module in _LOGIN_MODULE.finditer(text):
+        position = module.end()
+        while (option := _JAAS_OPTION_OR_END.search(text, position)) and option["name"]:
+            value = _value_after(option)
+            position = (value or option).end()
+            if value and option["name"].startswith("user_"):
+                yield from _checked(None, value["value"], value.start("value"))
+
+
+def _private_key_lines(text: str) -> Iterator[Credential]:
+    for key in _PRIVATE_KEY.findall(text):
+        yield from (Credential("private-key", line) for line in _BASE64.findall(key.replace("\\n", "\n")))
 
 
 def _labeled_credentials(text: str) -> Iterator[Credential]:
@@ -149,6 +153,7 @@ def credentials_in_command(words: Sequence[str]) -> Iterator[Credential]:
         if word.startswith("-") or " " not in word:
             yield from _whole_setting(word)
         yield from credentials_in(word)
+        yield from _private_key_lines(word)
     yield from _labeled_credentials(" ".join(words))
     for password in passwords_in_arguments(words):
         yield from _checked(None, password.text)
@@ -159,8 +164,8 @@ def credentials_in_file(text: str) -> Iterator[Credential]:
     for line in text.splitlines():
         yield from _whole_setting(line)
         yield from credentials_in(line)
-    for key in _PRIVATE_KEY.findall(text):
-        yield from (Credential("private-key", line) for line in _BASE64.findall(key.replace("\\n", "\n")))
+    yield from _private_key_lines(text)
+    yield from _jaas_passwords(text)  # an entry may span lines
 
 
 def readable_text(path: Path) -> str:
