@@ -40,7 +40,7 @@ def test_file_for_both_clients_reports_no_applied_config_as_left_out(imported):
 def test_conflicting_config_is_not_reported_as_unsupported(imported):
     _, notes = imported(TOPICS, "acks=1\nenable.idempotence=true\npartitioner.class=com.example.Mine")
     assert "does not fit the other configs): enable.idempotence" in notes
-    assert "(not supported by the built-in clients): partitioner.class" in notes
+    assert "(it names a class): partitioner.class" in notes
 
 
 @pytest.mark.extended
@@ -106,21 +106,23 @@ def test_librdkafka_client_leaves_out_javas_names_and_earlier_aliases(imported):
     assert "buffer.memory (librdkafka has queue.buffering.max.kbytes)" in notes
 
 
-@pytest.mark.parametrize(
-    ("refused", "cause", "timeout_ms", "is_idempotent"),
-    [
-        ("transactional.id=x", "has no transactions", "59900", True),
-        ("socket.max.fails=3", "lacks socket.max.fails", "60000", False),
-    ],
-)
-def test_client_that_the_model_refuses_stays_java_with_its_own_timeout(
-    imported, refused, cause, timeout_ms, is_idempotent
-):
-    document, notes = imported(TOPICS, f"acks=all\nrequest.timeout.ms=1000\n{refused}", library="librdkafka")
+def test_transactional_librdkafka_producer_stays_java_with_its_own_timeout(imported):
+    document, notes = imported(TOPICS, "request.timeout.ms=1000\ntransactional.id=x", library="librdkafka")
     client = make_plan(document).clients["write-orders"]
-    assert (client.library, client.is_idempotent) == ("java", is_idempotent)
-    assert client.config["request.timeout.ms"] == timeout_ms
-    assert "Kept library: java" in notes and cause in notes
+    assert (client.library, client.is_idempotent, client.config["request.timeout.ms"]) == ("java", True, "59900")
+    assert "Kept library: java" in notes and "has no transactions" in notes
+
+
+@pytest.mark.parametrize(
+    "text", ["acks=all\nsocket.max.fails=3", "queuing.strategy=lifo", "group.id=g\ncoordinator.query.interval.ms=100"]
+)
+def test_config_that_the_model_lacks_is_not_understood_and_keeps_librdkafka(imported, text):
+    document, _ = imported(TOPICS, text, library="librdkafka")
+    assert {client["library"] for client in document["clients"].values()} == {"librdkafka"}
+    name = text.split()[-1].partition("=")[0]
+    assert document["imported"]["not-understood"] == [
+        f"Not understood (the simulator's model of librdkafka lacks it): {name}"
+    ]
 
 
 @pytest.mark.parametrize("library", ["java", "librdkafka"])
@@ -136,7 +138,7 @@ def test_compacted_topic_gets_a_key_for_each_partition(imported, library):
     [(20_000, 20_000, 19_995), (90_000, 90_000, 60_000), (0, 2**31 - 1, 60_000)],
 )
 def test_producer_that_stays_java_keeps_its_message_timeout(imported, stated, delivery_ms, request_ms):
-    text = f"acks=all\nsocket.max.fails=3\nmessage.timeout.ms={stated}"
+    text = f"transactional.id=x\ntransaction.timeout.ms=90000\nsocket.timeout.ms=60000\nmessage.timeout.ms={stated}"
     document, _ = imported(TOPICS, text, library="librdkafka")
     config = next(each for each in document["clients"].values() if "produce" in each)["config"]
     assert (int(config["delivery.timeout.ms"]), int(config["request.timeout.ms"])) == (delivery_ms, request_ms)

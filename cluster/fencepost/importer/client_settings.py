@@ -11,9 +11,15 @@ from fencepost.client.producer.config import ProducerConfig
 from fencepost.importer.configs import invalid_value, without_secrets
 from fencepost.importer.inventory import Library
 from fencepost.importer.notes import Notes
-from fencepost.scenario.language.keys.client_configs import JAVA_CONSUMER, JAVA_PRODUCER, accepted_configs, check_client
+from fencepost.scenario.language.keys.client_configs import (
+    JAVA_CONSUMER,
+    JAVA_PRODUCER,
+    accepted_configs,
+    check_client,
+    unmodeled_configs,
+)
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.library_configs import counterpart, definition, model_refusal, value_in_effect
+from fencepost.scenario.language.keys.library_configs import counterpart, definition, value_in_effect
 from fencepost.scenario.language.keys.librdkafka_configs import COUNTERPARTS, PROPERTIES
 
 _JAVA_NAMES = {*JAVA_PRODUCER, *JAVA_CONSUMER, "client.dns.lookup", "enable.metrics.push"}
@@ -23,11 +29,11 @@ LIBRDKAFKA_ONLY = frozenset(
 """The names that neither a Java client nor a broker has."""
 
 _DURABILITY = re.compile(r"acks|idempoten|retries|replication|transaction|processing\.guarantee")
-_DECISIVE_DEFAULTS = ("enable.idempotence", "request.timeout.ms", "delivery.timeout.ms", "isolation.level")
+_DECISIVE_DEFAULTS = ("enable.idempotence", "request.timeout.ms", "delivery.timeout.ms")
 """Java's names of the configs whose defaults in librdkafka change a wait or what becomes of a record."""
 
 _UNLIMITED_MS = 2**31 - 1
-_WITH_EQUAL_VALUES = ("fetch.max.wait.ms", "max.request.size")
+_WITH_EQUAL_VALUES = ("max.request.size",)
 """The configs that librdkafka has under another name, with the same unit and meaning."""
 
 
@@ -39,9 +45,14 @@ def client_settings(given: Mapping[str, str], role: str, library: Library, notes
     if library == "librdkafka":
         keys = {role: "topic", "library": library, **settings}
         client = Client.model_validate(keys | {"config": _usable(_of_librdkafka(given, notes), keys, notes)})
-        if (refusal := model_refusal(client)) is None:
-            return _with_config({"library": library, **settings}, _simulated(client.config, notes))
-        notes.assume(f"Kept library: java for a {role}r, with librdkafka's timeouts, because {refusal[0]}")
+        for name in unmodeled_configs(client):
+            notes.cannot_apply("the simulator's model of librdkafka lacks it", name)
+        if not client.is_transactional:
+            return _with_config({"library": library, **settings}, _simulated(client, notes))
+        notes.assume(
+            "Kept library: java for a producer, with librdkafka's timeouts, "
+            "because the simulator's model of librdkafka has no transactions"
+        )
         given = _in_java_terms(client, notes)
     elif settings.get("acks") == "all" and "enable.idempotence" not in given:
         notes.assume("Assumed the Java producer's defaults, such as enable.idempotence=true; librdkafka's differ")
@@ -85,36 +96,35 @@ def _of_librdkafka(given: Mapping[str, str], notes: Notes) -> dict[str, str]:
     return dict(kept.values())
 
 
-def _simulated(config: Mapping[str, str], notes: Notes) -> dict[str, str]:
+def _simulated(client: Client, notes: Notes) -> dict[str, str]:
     """Leave out the configs that librdkafka's model would ignore."""
     kept = {}
-    for name, value in config.items():
+    for name, value in client.config.items():
         if (own := definition("librdkafka", name)) is not None and own.is_simulated:
             kept[name] = value
-        else:
+        elif name not in unmodeled_configs(client):
             notes.omit("no effect in the simulator", name)
     return kept
 
 
 def _in_java_terms(client: Client, notes: Notes) -> dict[str, str]:
-    """Return the Java configs that come nearest to those of a librdkafka client.
+    """Return the Java configs that come nearest to those of a transactional librdkafka producer.
 
     Copying them would not do: a short `request.timeout.ms` ends Java's wait for a silent broker, but not librdkafka's.
     """
     config, translated = {}, set()
-    for name in dict.fromkeys([*_DECISIVE_DEFAULTS, *sorted(JAVA_PRODUCER | JAVA_CONSUMER)]):
+    for name in dict.fromkeys([*_DECISIVE_DEFAULTS, *sorted(JAVA_PRODUCER)]):
         own = counterpart("librdkafka", name) or name
         has_equal_values = name in PROPERTIES or name in _WITH_EQUAL_VALUES
         if not has_equal_values or name not in accepted_configs(client, "java"):
             continue
         if name in _DECISIVE_DEFAULTS or client.librdkafka.is_stated(own):
-            value = client.offset_reset if name == "auto.offset.reset" else value_in_effect(client, own)
-            config[name] = value or ""
+            config[name] = value_in_effect(client, own) or ""
             translated.add(client.librdkafka.spelling(own))
     for name in client.config:
         if name not in translated:
             notes.omit("the Java client has no such setting", name)
-    return config | (_java_timeouts(client) if client.writes else {})
+    return config | _java_timeouts(client)
 
 
 def _java_timeouts(producer: Client) -> dict[str, str]:

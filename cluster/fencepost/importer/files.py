@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from fencepost.importer.client_files import read_client_file
 from fencepost.importer.compose import read_compose
 from fencepost.importer.compose_project import ComposeFile
 from fencepost.importer.inventory import Inventory
@@ -20,7 +21,10 @@ from fencepost.importer.notes import Notes
 from fencepost.importer.properties import read_properties
 from fencepost.importer.topic_description import ROW, read_topic_description
 from fencepost.importer.yaml_values import load_documents, mapping, sequence
+from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text, text_lines
+from fencepost.scenario.language.client_files.reader import split_name
+from fencepost.scenario.language.client_files.syntax import has_headings
 from fencepost.tools.errors import usage
 
 _YAML = re.compile(r"""\A\s*\{|^[ \t]*["']?(?:apiVersion|kind|services)["']?[ \t]*:""", re.MULTILINE)
@@ -29,10 +33,11 @@ _TERRAFORM = re.compile(r"""^(?:(?:resource|module|variable|provider)\s+"|(?:loc
 _PROGRAM = re.compile(r"\A#!/|^[ \t]*(?:[})\]]+[,;]?[ \t]*$|```|</\w)|^[^#!\n]*<<-?[ '\"]*[A-Z]+\b", re.MULTILINE)
 """Scripts, blocks and markup. Any text parses as properties, including the ones that such a file only embeds."""
 
+_SPRING = re.compile(r"^spring[.:]", re.MULTILINE)
 _COMPOSE_KEYS = {"version", "name", "networks", "volumes", "configs", "secrets"}
 _TERRAFORM_SUFFIXES = (".tf", ".tfvars", ".tfvars.json", ".tf.json", ".tofu", ".tofu.json")
 _FORMATS = (
-    "Give server, producer or consumer properties, the output of kafka-topics --describe, "
+    "Give server properties, the settings of a client, the output of kafka-topics --describe, "
     "resources of Strimzi or Confluent for Kubernetes, Terraform files, or a Compose file with KAFKA_* variables."
 )
 
@@ -69,18 +74,22 @@ def read_files(inventory: Inventory, paths: Sequence[Path], rack_count: int = 0)
     """Add every file to the inventory; `-` is standard input. `rack_count` is from `--rack`. Raises LabError."""
     projects = _Projects()
     size = Budget(INPUT_BYTES_MAX, too_large("the files have", INPUT_BYTES_MAX >> 20, "MiB", "Check their names."))
-    for path in dict.fromkeys(paths):
+    for name in dict.fromkeys(paths):
+        path, selector = _without_selector(name)
         source, text = "Standard input" if str(path) == "-" else str(path), _read(path, size)
         is_named_properties = path.suffix == ".properties"
+        is_for_clients = selector is not None or _SPRING.search(text) is not None
+        if is_for_clients and read_client_file(inventory, text, source, selector):
+            continue
         if path.name.endswith(_TERRAFORM_SUFFIXES) or _TERRAFORM.search(text):
             projects.terraform[path] = text
         elif path.suffix in (".yaml", ".yml", ".json") or _YAML.search(text):
-            projects.add_yaml(path, source, text, inventory.notes)
+            _add_structured(inventory, projects, path, source, text)
         elif ROW.search(text):
             read_topic_description(inventory, text, source)
         elif not is_named_properties and _NESTED_YAML.search(text):
-            projects.add_yaml(path, source, text, inventory.notes)
-        elif (not is_named_properties and _PROGRAM.search(text)) or not read_properties(inventory, text, source):
+            _add_structured(inventory, projects, path, source, text)
+        elif (not is_named_properties and _PROGRAM.search(text)) or not _read_flat(inventory, text, source):
             raise usage(f"{source} does not describe Kafka brokers, topics or clients.", _FORMATS)
     _read_projects(inventory, projects, rack_count)
     if not any((inventory.nodes, inventory.unnumbered, inventory.topics, inventory.producers, inventory.consumers)):
@@ -88,6 +97,26 @@ def read_files(inventory: Inventory, paths: Sequence[Path], rack_count: int = 0)
             ["The input does not describe Kafka brokers, topics or clients.", *inventory.notes.not_understood]
         )
         raise usage(cause, _FORMATS)
+
+
+def _without_selector(name: Path) -> tuple[Path, str | None]:
+    """Split `FILE#Section`, unless a file has that very name."""
+    file, selector = (str(name), None) if name.exists() else split_name(str(name))
+    return Path(file), selector
+
+
+def _add_structured(inventory: Inventory, projects: _Projects, path: Path, source: str, text: str) -> None:
+    try:
+        projects.add_yaml(path, source, text, inventory.notes)
+    except LabError:  # it describes no cluster
+        if not read_client_file(inventory, text, source):
+            raise
+
+
+def _read_flat(inventory: Inventory, text: str, source: str) -> bool:
+    if has_headings(text) and read_client_file(inventory, text, source):
+        return True
+    return read_properties(inventory, text, source)
 
 
 def _read(path: Path, size: Budget) -> str:

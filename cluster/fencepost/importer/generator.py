@@ -20,7 +20,7 @@ from fencepost.importer.configs import server_configs
 from fencepost.importer.failures import FAULT_AT_S, SETTLE_S, FailureSteps, disk_failure, node_failures
 from fencepost.importer.fixes import fix_variants
 from fencepost.importer.grace_periods import cluster_grace
-from fencepost.importer.inventory import ImportedTopic, Inventory, broker_names, release_in
+from fencepost.importer.inventory import ImportedClient, ImportedTopic, Inventory, Library, broker_names, release_in
 from fencepost.importer.log_directories import extract_log_directories
 from fencepost.importer.notes import Notes
 from fencepost.importer.reduction import StandIns, reduce_brokers, reduce_topics, size_of, split_mixed_topics
@@ -262,28 +262,28 @@ def _client_settings(inventory: Inventory, limits: WaitLimits) -> tuple[list[dic
     notes, library = inventory.notes, inventory.library
     if not inventory.producers:
         notes.assume("Assumed acks=all, because the input has no producer properties")
-    producers = list(inventory.producers.values()) or [{}]
-    consumers = list(inventory.consumers.values())
+    producers = inventory.producers or [ImportedClient(library)]
+    consumers = inventory.consumers
     if limits.read_us is not None:
-        consumers = _with_groups(consumers, notes)
+        consumers = _with_groups(consumers, library, notes)
     return (
-        [client_settings(config, "produce", library, notes) for config in producers],
-        [client_settings(config, "consume", library, notes) for config in consumers],
+        [client_settings(each.config, "produce", each.library, notes) for each in producers],
+        [client_settings(each.config, "consume", each.library, notes) for each in consumers],
     )
 
 
-def _with_groups(consumers: Sequence[dict[str, str]], notes: Notes) -> list[dict[str, str]]:
-    """Return properties that each have a group, because only a group's reads can be limited."""
+def _with_groups(consumers: Sequence[ImportedClient], library: Library, notes: Notes) -> list[ImportedClient]:
+    """Return consumers that each have a group, because only a group's reads can be limited."""
     if not consumers:
         notes.assume("Assumed one consumer group with default configs, because the input has no consumer properties")
-    elif not all(config.get("group.id") for config in consumers):
+    elif not all(each.config.get("group.id") for each in consumers):
         notes.assume("Assumed that each consumer without a group.id has a group of its own")
-    taken = {config.get("group.id", "") for config in consumers}
+    taken = {each.config.get("group.id", "") for each in consumers}
     grouped = []
-    for config in consumers or [{}]:
-        group = config.get("group.id") or _identifier("app", taken)
+    for consumer in consumers or [ImportedClient(library)]:
+        group = consumer.config.get("group.id") or _identifier("app", taken)
         taken.add(group)
-        grouped.append(config | {"group.id": group})
+        grouped.append(ImportedClient(consumer.library, {**consumer.config, "group.id": group}))
     return grouped
 
 

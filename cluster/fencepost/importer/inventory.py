@@ -74,9 +74,17 @@ class ImportedTopic:
         return [broker_names(ids) for _, ids in sorted(self.replicas.items())]
 
 
+@dataclass(frozen=True, slots=True)
+class ImportedClient:
+    """A producer or a consumer, with its properties under the library's own names."""
+
+    library: Library
+    config: Mapping[str, str] = field(default_factory=dict)
+
+
 @dataclass(slots=True)
 class Inventory:
-    """Nodes by ID, topics by name, and client configs by source."""
+    """Nodes by ID, topics by name, and clients."""
 
     nodes: dict[int, ImportedNode] = field(default_factory=dict)
     unnumbered: list[ImportedNode] = field(default_factory=list)
@@ -105,10 +113,10 @@ class Inventory:
     features: dict[str, int] = field(default_factory=dict)
     topics: dict[str, ImportedTopic] = field(default_factory=dict)
     library: Library = "java"
-    """The library whose properties `producers` and `consumers` are."""
+    """The library of the clients whose files do not settle it."""
 
-    producers: dict[str, dict[str, str]] = field(default_factory=dict)
-    consumers: dict[str, dict[str, str]] = field(default_factory=dict)
+    producers: list[ImportedClient] = field(default_factory=list)
+    consumers: list[ImportedClient] = field(default_factory=list)
     notes: Notes = field(default_factory=Notes)
 
     @property

@@ -10,9 +10,13 @@ from fencepost.base.addresses import host_of, is_ipv6
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
+from fencepost.importer.client_files import add_properties, read_client_file
 from fencepost.importer.client_settings import LIBRDKAFKA_ONLY
 from fencepost.importer.inventory import ImportedNode, Inventory
 from fencepost.importer.notes import UNUSED_WITH_KRAFT
+from fencepost.scenario.language.client_files.settings import SIDES
+from fencepost.scenario.language.client_files.syntax import parse
+from fencepost.scenario.language.keys.config_from import Side
 from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, names_for
 from fencepost.tools.errors import usage
 from fencepost.tools.property_files import parse_properties
@@ -30,7 +34,6 @@ _DESCRIBED_CONFIG = re.compile(r" sensitive=(?:true|false) synonyms=\{")
 _VARIABLE = re.compile(r"[$#%]|\{\{|<\w")
 _CONTROLLER_ADDRESSES = ("controller.quorum.voters", "controller.quorum.bootstrap.servers")
 _PLACEHOLDER = "the value is a placeholder, invalid or not supported"
-_NEEDS_LIBRDKAFKA = "only librdkafka has these, so add --library librdkafka"
 
 
 def read_properties(inventory: Inventory, text: str, source: str) -> bool:
@@ -56,20 +59,13 @@ def read_properties(inventory: Inventory, text: str, source: str) -> bool:
     if _BROKER_KEYS & config.keys():
         add_node(inventory, config, source)
         return True
-    if librdkafka_names and (is_client or is_producer or is_consumer) and inventory.library == "java":
-        for name in librdkafka_names:
-            inventory.notes.cannot_apply(_NEEDS_LIBRDKAFKA, name)
-    if is_producer or is_consumer:
-        if is_producer:
-            inventory.producers[source] = _without(config, _CONSUMER_ONLY if is_consumer else ())
-        if is_consumer:
-            inventory.consumers[source] = _without(config, _PRODUCER_ONLY if is_producer else ())
-    elif is_client:
-        inventory.notes.cannot_apply("no producer or consumer settings", source)
+    if is_client or is_producer or is_consumer:
+        sides: list[Side] = [side for side, has_side in zip(SIDES, (is_producer, is_consumer), strict=True) if has_side]
+        add_properties(inventory, parse(text, source), sides)
     elif broker_configs or "zookeeper.connect" in config:
         add_node(inventory, config, source)
     else:
-        return False
+        return read_client_file(inventory, text, source)
     return True
 
 

@@ -10,10 +10,8 @@ from typing import Any
 import yaml
 
 from fencepost.importer.limits import EXPANDED_BYTES_MAX, YAML_BYTES_MAX, too_large
+from fencepost.lab.yaml_size import expanded_bytes
 from fencepost.tools.errors import usage
-
-_NODE_BYTES = 16
-"""What an element counts for in the size of a document, apart from its text."""
 
 
 @dataclass(frozen=True)
@@ -43,18 +41,7 @@ class _TagTolerantLoader(yaml.SafeLoader):
 
 def check_aliases(document: yaml.Node) -> None:
     """Raise LabError if aliases make a document too large. One that contains itself raises RecursionError."""
-    sizes: dict[int, int] = {}
-
-    def size_of(node: yaml.Node) -> int:
-        if isinstance(node, yaml.ScalarNode):
-            return _NODE_BYTES + len(node.value)
-        if id(node) not in sizes:
-            is_mapping = isinstance(node, yaml.MappingNode)
-            children = [child for pair in node.value for child in pair] if is_mapping else node.value
-            sizes[id(node)] = _NODE_BYTES + sum(map(size_of, children))
-        return sizes[id(node)]
-
-    if size_of(document) > EXPANDED_BYTES_MAX:
+    if expanded_bytes(document) > EXPANDED_BYTES_MAX:
         raise too_large("YAML's aliases expand it to", EXPANDED_BYTES_MAX >> 20, "MiB", "Check its anchors.")
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from fencepost.lab.property_text import numbered_properties
 from fencepost.lab.text_files import LIST_BYTES_MAX, read_text
 from fencepost.tools.errors import usage
 
@@ -31,23 +32,9 @@ def load_properties(path: Path | None) -> dict[str, str]:
 def file_properties(path: Path | None) -> Iterator[tuple[int, str, str]]:
     """Yield the line number, name and value of each property in a file."""
     if path is not None:
-        yield from _numbered_properties(read_text(path, bytes_max=LIST_BYTES_MAX), str(path))
+        yield from numbered_properties(read_text(path, bytes_max=LIST_BYTES_MAX), str(path))
 
 
 def parse_properties(text: str, source: str) -> dict[str, str]:
     """Read the text of a .properties file, and trim its values as Kafka does. Raises LabError (usage)."""
-    return {name: value.strip() for _, name, value in _numbered_properties(text, source)}
-
-
-def _numbered_properties(text: str, source: str) -> Iterator[tuple[int, str, str]]:
-    import javaproperties
-
-    line = 1
-    try:
-        for element in javaproperties.parse(text):
-            if isinstance(element, javaproperties.KeyValue):
-                yield line, element.key, element.value
-            line += element.source.count("\n")
-    except javaproperties.InvalidUEscapeError as error:
-        cause = f"{source}, line {line}, has a \\u that four hexadecimal digits do not follow."
-        raise usage(cause, "Write a backslash as \\\\.") from error
+    return {name: value.strip() for _, name, value in numbered_properties(text, source)}
