@@ -139,6 +139,20 @@ def test_web_form_opens_a_case():
     assert make_plan(draft.document).steps == draft.plan.steps
 
 
+@pytest.mark.thorough
+def test_coordinator_that_commits_is_not_lost_although_a_silent_controller_has_replaced_it():
+    cluster = {"controllers": 1, "topics": {"orders": {"partitions": 3, "replication-factor": 3}}}
+    clients = {
+        "shop": {"produce": "orders", "rate": "2/s"},
+        "w": {"consume": "orders", "group": "g", "committed": "end"},
+    }
+    document = {"lab": "v2", "name": "e", "cluster": cluster, "clients": clients, "failures": ["controller-silent"]}
+    results = FailureResults(choose_failures(document, None, (), ["sim"]), 1)
+    results.results = [run_in_simulation(plan, 1, "").result for plan in results.chosen.plans]
+    assert results.verdict.word == "PASS" and "cannot commit" not in " ".join(results.notes())
+    assert not [outage for outage in results.results[0].outages if outage.kind == "partition"]
+
+
 @pytest.mark.parametrize("copies", [1, pytest.param(2, marks=pytest.mark.extended)])
 def test_answer_names_a_lost_coordinator_that_breaks_no_check(copies):
     cluster = {"brokers": 3, "config": {"offsets.topic.replication.factor": copies}}

@@ -2,7 +2,8 @@
 
 The cluster's state shows missing leaders, dead ISR members and ISRs below the minimum. It does not show every blocked
 link, so a partition is also unwritable while its leader has records that it cannot commit. The state can also be too
-pessimistic: brokers that have lost the controller keep replicating. So an acknowledgement with acks=all overrules it.
+pessimistic: brokers that have lost the controller keep replicating. So an acknowledgement with acks=all overrules it,
+and so does a coordinator that commits a record of its own.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from fencepost.analysis.outages.periods import OutageState, Period, union
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.wording import listed
 from fencepost.base.fault_catalogue import kind_of
-from fencepost.base.ids import NO_NODE, TopicPartition, partition_key
+from fencepost.base.ids import NO_NODE, TopicPartition, is_internal_topic, partition_key
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.event import Traced
@@ -152,6 +153,8 @@ class ClusterOutages:
         """When a replica last changed its role, or a write with acks=all failed or was held up."""
         self._proven: set[TopicPartition] = set()
         """The partitions that have acknowledged such a write since both of those times, against the cluster's state."""
+        self._coordinator_appends: dict[TopicPartition, Traced[events.BatchAppended]] = {}
+        """The last batch that a leader appended to an internal topic, until it is committed."""
         self.handlers: Handlers = {
             **{event.kind: self._on_cluster for event in _CLUSTER_WIDE},
             **{event.kind: self._on_node for event in _OF_NODES},
@@ -253,14 +256,30 @@ class ClusterOutages:
         if event.error != "NONE" or event.latency_us >= OUTAGE_US:
             self._doubt(key)
         elif event.responded and self._unwritable[key].is_open:
-            unchanged_since_us = max(self._refreshed_us, self._doubted_us.get(key, 0))
-            may_have_been_replicated_before = traced.time_us - event.latency_us < unchanged_since_us
-            is_deleted = self._state.metadata(key) is None
             is_unanswered = self._reachability.answers_in_vain(traced.node, event.client)
-            if not (may_have_been_replicated_before or is_deleted or is_unanswered):
-                self._proven.add(key)
-                self._unwritable[key].end_at(unchanged_since_us)
-                self.unreadable[key].end_at(unchanged_since_us)
+            if not is_unanswered:
+                self._prove(key, appended_us=traced.time_us - event.latency_us)
+
+    def _prove(self, key: TopicPartition, appended_us: int) -> None:
+        """Cut a partition's outage back to the last change of the cluster, because it has committed a write since."""
+        unchanged_since_us = max(self._refreshed_us, self._doubted_us.get(key, 0))
+        may_have_been_replicated_before = appended_us < unchanged_since_us
+        is_deleted = self._state.metadata(key) is None
+        if not (may_have_been_replicated_before or is_deleted):
+            self._proven.add(key)
+            self._unwritable[key].end_at(unchanged_since_us)
+            self.unreadable[key].end_at(unchanged_since_us)
+
+    def _on_coordinator_commit(self, key: TopicPartition, traced: Traced, high_watermark: int) -> None:
+        """A coordinator's writes have no Produce request, so its high watermark is their acknowledgement."""
+        append = self._coordinator_appends.get(key)
+        if append is None or append.node != traced.node or high_watermark <= append.event.base_offset:
+            return
+        del self._coordinator_appends[key]
+        if traced.time_us - append.time_us >= OUTAGE_US:
+            self._doubt(key)
+        elif self._unwritable[key].is_open and traced.node not in self._unreachable_brokers:
+            self._prove(key, append.time_us)
 
     def _doubt(self, key: TopicPartition) -> None:
         """Go by the cluster's state again, until a partition acknowledges another write."""
@@ -297,6 +316,8 @@ class ClusterOutages:
         Nothing changes if it is waiting already, or if a former leader appended the batch.
         """
         key = partition_key(event.topic, event.partition)
+        if is_internal_topic(key.topic):
+            self._coordinator_appends[key] = traced
         if key not in self._current_commit_waits and key in self._state.partitions:
             metadata = self._state.partitions[key].metadata
             if metadata is not None and metadata.leader_epoch == event.leader_epoch:
@@ -304,8 +325,10 @@ class ClusterOutages:
 
     def _on_committed(self, traced: Traced, event: events.HighWatermarkAdvanced) -> None:
         """End a leader's wait for its high watermark, and begin the next if it has more records to commit."""
-        partition = self._state.partitions.get(partition_key(event.topic, event.partition))
-        if partition is None or partition.metadata is None or (key := partition.key) not in self._current_commit_waits:
+        key = partition_key(event.topic, event.partition)
+        self._on_coordinator_commit(key, traced, event.high_watermark)
+        partition = self._state.partitions.get(key)
+        if partition is None or partition.metadata is None or key not in self._current_commit_waits:
             return
         since_us, leader, _ = self._current_commit_waits[key]
         if leader != traced.node:
