@@ -8,7 +8,7 @@ cluster:
   brokers: [{id: b1, rack: near}, {id: b2, rack: far}, {id: b3, rack: far}]
   controllers: 1
   network: {rack-latency: 20ms}
-  # Shorter than Kafka's defaults, but long enough for Kafka on a busy machine.
+  # These only keep the runs short. With several controllers, such a session gets healthy brokers fenced.
   config: {broker.session.timeout.ms: 3000, broker.heartbeat.interval.ms: 500, replica.lag.time.max.ms: 2000}
   topics:
     orders: {replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2, unclean.leader.election.enable: true}}

@@ -76,7 +76,9 @@ lesson:
       FencedBrokerCount and UnderReplicatedPartitions rise after the timeout. OfflinePartitionsCount stays at 0, because
       fencing and election are one step.
     check: [broker-fenced, under-replicated, never-reported-offline]
-    config: broker.session.timeout.ms (9 s) accounts for most of the pause.
+    config: >-
+      broker.session.timeout.ms (9 s) accounts for most of the pause. A shorter one risks fencing healthy brokers when the
+      active controller falls silent.
   mistakes:
     - Blaming the election for the pause. The election takes milliseconds; detecting the failure takes seconds.
   read: [KIP-631, "Kafka documentation: Design, Replication"]
@@ -100,7 +102,7 @@ lesson:
       subject: Leaders
       answer: >-
         About nine seconds after a crash: with KRaft, the controller waits broker.session.timeout.ms from the broker's
-        last heartbeat. A graceful shutdown hands over without that wait.
+        last heartbeat. A shorter session risks fencing healthy brokers. A graceful shutdown hands over without that wait.
       also:
         - How does the controller detect that a broker is dead?
         - How much time does a leader election take?

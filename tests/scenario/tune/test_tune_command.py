@@ -19,8 +19,9 @@ from fencepost.scenario.study.variations import parse_variation
 from fencepost.scenario.tune import problem as problem_module
 from fencepost.scenario.tune import trials
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.settings import CURE
+from fencepost.scenario.tune.settings import CURE, key_of
 from fencepost.scenario.tune.trials import Case, Checked, RunSpec, TuneTrial
+from fencepost.scenario.why.setting_table import SHORT_SESSION_RISK
 
 EXAMPLE = known_scenario("zone-loss-and-pause").path.read_text()
 
@@ -248,6 +249,90 @@ def test_varied_value_shows_its_companion_and_so_does_the_edge_of_its_window(com
     assert edge in answer["companions"]
 
 
+@pytest.fixture
+def failover(command, monkeypatch):
+    """Tune a wait that lasts as long as the broker session, unless a shorter request timeout ends it."""
+
+    def invoke(*options, controllers=3, limit_s=7, has_client_cure=False):
+        def simulate(document, overrides, run):
+            values = {key_of(each): each.partition("=")[2] for each in run.assignments}
+            session = Config("broker.session.timeout.ms", values.get("broker.session.timeout.ms", "9000"))
+            request = Config("request.timeout.ms", values.get("request.timeout.ms", "30000"), "shop")
+            wait_s = min(int(session.value), int(request.value) if has_client_cure else 99000) / 1000
+            check = Checked("quick", wait_s < limit_s, Margin(wait_s, limit_s, "s"), harms=("wait",))
+            return TuneTrial(run, (check,), (session, request), (session, request))
+
+        monkeypatch.setattr(problem_module, "simulate", simulate)
+        text = f"""
+        lab: v2
+        name: failover
+        cluster: {{controllers: {controllers}, topics: {{orders: {{}}}}}}
+        clients: {{shop: {{produce: orders}}}}
+        expect: [{{id: quick, finally: delay(shop) < {limit_s}s}}]
+        """
+        done = command(text, *options)
+        return done.exit_code, " ".join(done.stdout.partition("\n\n")[0].split())
+
+    return invoke
+
+
+@pytest.mark.thorough
+def test_broker_session_is_named_with_its_risk_and_not_set_if_there_are_several_controllers(failover):
+    code, headline = failover()
+    assert code == 1 and "A shorter broker.session.timeout.ms would help quick" in headline
+    assert SHORT_SESSION_RISK in headline
+    answer = json.loads(failover("--json")[1])
+    assert (answer["settings"], answer["risky_alternative"]["checks"]) == ([], ["quick"])
+
+
+@pytest.mark.thorough
+def test_broker_session_is_not_named_if_it_would_not_help_enough(failover):
+    code, headline = failover(limit_s=0.5)
+    assert code == 1 and "broker.session" not in headline
+
+
+@pytest.mark.thorough
+def test_client_setting_is_preferred_to_the_broker_session(failover):
+    code, headline = failover(has_client_cure=True)
+    assert code == 0 and "request.timeout.ms=" in headline and "broker" not in headline
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("controllers", "options"),
+    [
+        (1, []),
+        (3, ["--vary=broker.session.timeout.ms=4000..9000"]),
+        (3, ["--vary=broker.session.timeout.ms=4000,9000"]),
+    ],
+)
+def test_answer_that_shortens_the_broker_session_states_the_risk(failover, controllers, options):
+    code, headline = failover(*options, controllers=controllers)
+    assert code == 0 and headline.startswith("Set broker.session.timeout.ms=") and SHORT_SESSION_RISK in headline
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("keys", "cure"),
+    [
+        ("library: librdkafka, config: {message.timeout.ms: 500}", "message.timeout.ms="),
+        pytest.param("config: {max.request.size: 1000}, size: 2KB", "max.request.size=", marks=pytest.mark.extended),
+    ],
+)
+def test_limit_that_a_send_breaks_by_failing_is_cured_by_the_setting_that_ended_it(command, keys, cure):
+    text = f"""
+    lab: v2
+    name: impatient
+    duration: 5s
+    cluster: {{brokers: 1, controllers: 1, profile: fast, topics: {{orders: {{}}}}}}
+    clients: {{shop: {{produce: orders, rate: 2/s, {keys}}}}}
+    steps: [{{at: 1s, kill: b1, for: 2s}}]
+    expect: [{{id: writes, finally: delay(shop) < 10s}}]
+    """
+    done = command(text, "--seeds=1")
+    assert done.exit_code == 0 and cure in done.stdout.splitlines()[0] and "no end ✖" in done.stdout
+
+
 def test_settings_that_are_legal_only_apart_are_rejected_without_a_run():
     run = RunSpec(("broker.session.timeout.ms=5000", "broker.heartbeat.interval.ms=3000"), Case(None, 1))
     assert [check.id for check in trials.simulate(read_document(LINGER), (), run).failures] == [trials.REJECTED]
@@ -283,7 +368,7 @@ def test_progress_names_each_stage_and_an_unmoved_check_before_the_end(command, 
     lines = command(LINGER, "--vary=linger.ms=1,100", "--vary=acks=1,all").stderr.splitlines()
     assert lines[-4:] == [
         "trying settings",
-        "No single setting moves quick on seed 1.",
+        "No single safe setting moves quick on seed 1.",
         "Why",
         "trying pairs of settings",
     ]

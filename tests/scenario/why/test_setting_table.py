@@ -42,6 +42,16 @@ def labels(harm, *overrides):
         ((), "worker/max.poll.interval.ms", 30000, ["session.timeout.ms=30000"]),
         (JAVA, "worker/max.poll.interval.ms", 30000, []),
         ((), "shop/reconnect.backoff.max.ms", 50, ["reconnect.backoff.ms=50"]),
+        ((), "shop/retry.backoff.ms", 2000, ["retry.backoff.max.ms=2000"]),
+        (JAVA, "shop/retry.backoff.max.ms", 50, ["retry.backoff.ms=50"]),
+        (JAVA, "shop/socket.connection.setup.timeout.max.ms", 3000, ["socket.connection.setup.timeout.ms=3000"]),
+        (JAVA, "shop/reconnect.backoff.ms", 2000, []),
+        (
+            (*JAVA, "shop/reconnect.backoff.max.ms=900"),
+            "shop/reconnect.backoff.ms",
+            2000,
+            ["reconnect.backoff.max.ms=2000"],
+        ),
         (("shop/delivery.timeout.ms=500",), "shop/linger.ms", 500, ["delivery.timeout.ms=501"]),
         (("shop/message.timeout.ms=0",), "shop/linger.ms", 500, []),
         (("shop/max.in.flight=10",), "shop/enable.idempotence", True, ["max.in.flight=5"]),
@@ -65,6 +75,15 @@ def test_value_brings_the_companions_that_it_needs(overrides, name, value, requi
 )
 def test_legal_range_follows_from_the_library_and_the_other_settings(name, legal):
     assert legal_range(PLAN, path_of(name)) == legal
+
+
+@pytest.mark.parametrize(("name", "lowest"), [("replica.socket.timeout.ms", 500), ("connections.max.idle.ms", 101)])
+def test_broker_config_stays_above_the_one_that_kafka_ties_it_to(name, lowest):
+    assert legal_range(PLAN, path_of(name))[0] == lowest
+
+
+def test_broker_without_an_idle_limit_has_no_conflict():
+    assert not added_conflicts(PLAN, make_plan(DOCUMENT, None, ("cluster/config/connections.max.idle.ms=-1",)))
 
 
 def test_only_a_conflict_that_the_change_adds_counts():

@@ -13,6 +13,7 @@ from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.why.changes import Change, can_combine
 from fencepost.scenario.why.experiment import Experiment, Observed
 from fencepost.scenario.why.findings import findings_of
+from fencepost.scenario.why.setting_table import SHORT_SESSION_RISK
 
 pytestmark = pytest.mark.thorough
 
@@ -21,6 +22,7 @@ lab: v2
 name: failover
 duration: 20s
 cluster:
+  controllers: 1
   topics: {orders: {replication-factor: 3, config: {segment.ms: 1000}}}
 clients:
   shop: {produce: orders}
@@ -43,7 +45,7 @@ def search(monkeypatch):
         harms = {WAIT: wait_s > 1, LOST: lost > 0}
         return Figures({LOST: lost, WAIT: wait_s}, frozenset(filter(harms.get, harms)))
 
-    def findings(effects, part=FAILOVER, losing=(), **options):
+    def findings(effects, part=FAILOVER, losing=(), overrides=(), **options):
         def observe(document, _seed):
             text = str(document).replace("'", "").replace("}", ",")
             wait_s = 9 if "crash" in text else 0.1
@@ -57,7 +59,7 @@ def search(monkeypatch):
         monkeypatch.setattr("fencepost.scenario.why.experiment.screenings", lambda *_: ())
         account = Account("", (part,), Harm("read-wait", ""), 9)
         result = SimpleNamespace(seed=1, checks=[], failed_checks=[], remarks=(), accounts=(account,))
-        experiment = Experiment(make_plan(DOCUMENT), result, **options)
+        experiment = Experiment(make_plan(DOCUMENT, None, overrides), result, **options)
         experiment.run(1)
         return findings_of(experiment)
 
@@ -103,6 +105,15 @@ def test_unlikely_setting_is_tried_only_if_nothing_has_helped(search):
     assert settings(search(both)) == [SESSION]
     assert settings(search(both, is_exhaustive=True)) == [FETCH, SESSION]
     assert settings(search(both, Link("backlog", 1, "", 9, "worker"))) == [FETCH, SESSION]
+
+
+@pytest.mark.thorough
+def test_shorter_broker_session_comes_last_and_does_not_end_the_search_if_there_are_several_controllers(search):
+    effects = {"broker.session.timeout.ms: 3000": 0.2, "max.partition.fetch.bytes: 104857,": 0.5}
+    (section,) = search(effects, overrides=("cluster/controllers=3",)).brief.remedies
+    fetch, session = section.rows
+    assert fetch.labels[0].startswith(FETCH) and session.labels[0].startswith(SESSION)
+    assert f"trade-off: {SHORT_SESSION_RISK}" in session.remarks
 
 
 def test_setting_that_loses_records_does_not_end_the_search(search):

@@ -27,10 +27,13 @@ from fencepost.scenario.why.changes import Path
 from fencepost.scenario.why.guarantees import delays_discovery, weakened
 from fencepost.scenario.why.remedies import Remedy, remedies
 from fencepost.scenario.why.setting_table import (
+    BROKER_SESSION,
     IN_FLIGHT,
     RETRIES_MAX,
     added_conflicts,
+    broker_session_ms,
     companions,
+    has_controller_failover,
     is_number,
     java_name,
     legal_range,
@@ -88,6 +91,12 @@ class Candidates:
 
     def suggested(self, plan: Plan, trial: TuneTrial) -> Iterator[Move]:
         """Yield the moves that a failed run of a plan suggests, without those that weaken a guarantee."""
+        sessions_ms = [broker_session_ms(each) for each in self._plans if has_controller_failover(each)]
+        for move in self._moves_for(plan, trial):
+            is_of_session = isinstance(move.setting, Number) and move.setting.key == BROKER_SESSION
+            yield move._replace(is_risky=is_of_session and move.value < max(sessions_ms, default=0))
+
+    def _moves_for(self, plan: Plan, trial: TuneTrial) -> Iterator[Move]:
         harms = {harm for check in trial.failures for harm in check.harms}
         of_records = harms.difference(_WAITS)
         if harms != of_records or not harms:

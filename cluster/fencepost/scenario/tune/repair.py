@@ -71,8 +71,15 @@ class Repair:
     """`on_progress` gets each better configuration, and one with unmoved checks before pairs are tried."""
 
     def __init__(
-        self, advisor: Advisor, probe: Probe, cases: Sequence[Case], on_progress: Callable[[Repaired], None]
+        self,
+        advisor: Advisor,
+        probe: Probe,
+        cases: Sequence[Case],
+        on_progress: Callable[[Repaired], None],
+        *,
+        takes_risks: bool = False,
     ) -> None:
+        self._takes_risks = takes_risks
         self._advisor, self._probe, self._cases, self._on_progress = advisor, probe, cases, on_progress
         self._earlier_moves: dict[Case, list[Move]] = {case: [] for case in cases}
         self.reasons: dict[Setting, Purpose] = {}
@@ -97,6 +104,13 @@ class Repair:
         paired = self._paired(configuration, next(each for each in failed if unmoved[0] in penalties_of([each])))
         return best if paired is None else self.repaired(paired)
 
+    def improved(self, configuration: Configuration) -> Configuration:
+        """Make moves until none helps, without trades and pairs."""
+        return self._descended(configuration).configuration
+
+    def _suggested(self, trial: TuneTrial) -> list[Move]:
+        return [move for move in self._advisor.moves(trial) if self._takes_risks or not move.is_risky]
+
     def _penalties(self, configuration: Configuration) -> Penalties:
         return self._probe.penalties(configuration, self._cases)
 
@@ -110,7 +124,7 @@ class Repair:
     def _moves(self, configuration: Configuration, trial: TuneTrial, fixed: Setting | None = None) -> list[Move]:
         """Return a trial's moves. A setting stays a candidate after its part of a wait has become small."""
         earlier = self._earlier_moves[trial.run.case]
-        moves = list(dict.fromkeys([*earlier, *self._advisor.moves(trial)]))
+        moves = list(dict.fromkeys([*earlier, *self._suggested(trial)]))
         earlier[:] = (move for move in moves if move.rank != LEAST)  # a prediction is for one configuration
         changes = (move for move in moves if move.value != configuration.get(move.setting, move.setting.own))
         return [move for move in changes if move.setting != fixed]
@@ -220,7 +234,7 @@ class Repair:
         pairs = list(combinations(moves, 2))
         for move in moves:
             for after in self._probe.failed(changed(configuration, move.setting, move.value), [trial.run.case]):
-                pairs += ((move, new) for new in self._advisor.moves(after) if new.rank == MAIN and new not in known)
+                pairs += ((move, new) for new in self._suggested(after) if new.rank == MAIN and new not in known)
         of_two_settings = dict.fromkeys((one, other) for one, other in pairs if one.setting != other.setting)
         return sorted(of_two_settings, key=lambda pair: sorted(move.rank for move in pair))
 

@@ -14,7 +14,7 @@ from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, 
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.search import BRIEF_SEEDS, Finding
+from fencepost.scenario.tune.search import BRIEF_SEEDS, Finding, RiskyFix
 from fencepost.scenario.tune.settings import (
     Choice,
     Configuration,
@@ -27,7 +27,7 @@ from fencepost.scenario.tune.settings import (
 from fencepost.scenario.tune.trials import CRASHED, Checked, TuneTrial
 from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
 from fencepost.scenario.why.guarantees import weakened
-from fencepost.scenario.why.setting_table import trade_off_of_value
+from fencepost.scenario.why.setting_table import SHORT_SESSION_RISK, shortens_broker_session, trade_off_of_value
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +101,15 @@ class DroppedChecks:
     ids: tuple[str, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class RiskyAlternative:
+    """`settings` that shorten the broker session, and the `checks` that then held in the runs that had failed."""
+
+    settings: tuple[str, ...]
+    checks: tuple[str, ...]
+    risk: str = SHORT_SESSION_RISK
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TuneResult:
     """Only a `confirmed` answer is a recommendation. In any other, `settings` are the best that were found."""
@@ -125,6 +134,10 @@ class TuneResult:
     """The errors of the runs that did not finish. Such a run counts as a failure of its settings."""
     weakened: tuple[str, ...]
     """What can happen because of the settings that the user varied."""
+    session_risk: str
+    """What can happen, if the settings or a side of the conflict shorten the broker session."""
+    risky_alternative: RiskyAlternative | None
+    """What would help, if no safe configuration was found."""
     cures_stated_failure: bool
     """Whether the scenario expects a violation, so that a run with the settings needs `what-if=true` to pass."""
     variants: int
@@ -199,6 +212,8 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
             sorted({check.detail for trial in trials.values() for check in trial.checks if check.id == CRASHED})
         ),
         weakened=tuple(dict.fromkeys(each.consequence for old, new in pairs for each in weakened(old, new))),
+        session_risk=SHORT_SESSION_RISK if _shortens_broker_session(problem, finding) else "",
+        risky_alternative=finding.risky_fix and _risky_alternative(finding.risky_fix),
         cures_stated_failure=problem.cures_stated_failure,
         variants=len(problem.variants) - len(problem.failure_kinds) - 1,
         failures=tuple(dict.fromkeys(problem.failure_kinds.values())),
@@ -212,6 +227,18 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         runs=len(trials),
         command=file and _command(problem, file, settings),
     )
+
+
+def _shortens_broker_session(problem: Problem, finding: Finding) -> bool:
+    shown = [finding.configuration]
+    if (conflict := finding.conflict) is not None:
+        shown.append(changed(finding.configuration, conflict.setting, conflict.wanted.value))
+    written = problem.plans_with(())
+    return any(any(map(shortens_broker_session, written, problem.plans_with(assignments_of(each)))) for each in shown)
+
+
+def _risky_alternative(fix: RiskyFix) -> RiskyAlternative:
+    return RiskyAlternative(assignments_of(fix.configuration), tuple(dict.fromkeys(check.id for check in fix.checks)))
 
 
 def _anchors(problem: Problem) -> Iterator[Anchor]:

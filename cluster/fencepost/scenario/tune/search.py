@@ -2,7 +2,8 @@
 
 The search works on a few *cases*, at first the variants that fail on one seed:
 
-1. Find a configuration with which the cases pass (`repair`). If there is none, name the conflict or the unmoved checks.
+1. Find a configuration with which the cases pass (`repair`). If there is none, name the conflict or the unmoved checks,
+   and see whether a risky move would help.
 2. Make it as mild as the cases allow (`windows`).
 3. Confirm it on all variants and seeds, at the full load. A run that fails becomes a case, and the search starts over
    from the scenario's own settings, because no move has respected that run's checks.
@@ -46,6 +47,13 @@ class Problem(Advisor, Protocol):
         """Return the kind of each standard failure that is a variant only with some settings."""
 
 
+class RiskyFix(NamedTuple):
+    """A configuration with a risky move, and the checks that only it makes hold in the search's cases."""
+
+    configuration: Configuration
+    checks: Sequence[CheckName]
+
+
 @dataclass(frozen=True, slots=True)
 class Finding:
     """The end of a search, or the best configuration so far."""
@@ -59,6 +67,7 @@ class Finding:
     """While the search is unconfirmed, these are the checks that no single setting moves."""
     brief_kinds: Collection[str] = ()
     """The kinds of failure that were confirmed on `BRIEF_SEEDS`."""
+    risky_fix: RiskyFix | None = None
 
 
 class Step(NamedTuple):
@@ -96,7 +105,8 @@ class _Search:
             repair = Repair(problem, probe, self._cases, self._report_repair)
             repaired, windows = repair.repaired({}), Windows(probe, repair.reasons, problem.seeds)
             if probe.failed(repaired.configuration, self._cases):
-                self.finding = self._without_solution(repaired)
+                failure = self._without_solution(repaired)
+                self.finding = replace(failure, risky_fix=self._risky_fix(repaired.configuration))
                 return
             self._report("choosing values", repaired.configuration)
             self._candidate = windows.mildest(repaired.configuration, self._cases)
@@ -218,6 +228,23 @@ class _Search:
                 before = configuration.get(trade.move.setting)
                 return self._conflict(trade, Side(wanted, trade.move.value), Side(broken, before))
         return Finding("unmoved", configuration, self._cases, unmoved=repaired.unmoved or list(failing))
+
+    def _risky_fix(self, best: Configuration) -> RiskyFix | None:
+        """Return what the moves that are never recommended would add to the best configuration."""
+        problem, probe, cases = self._problem, self._probe, self._cases
+        risky = {move.setting for trial in probe.failed(best, cases) for move in problem.moves(trial) if move.is_risky}
+        if not risky:
+            return None
+        self._report("trying a shorter broker session", best)
+        improved = Repair(problem, probe, cases, lambda _: None, takes_risks=True).improved(best)
+        for setting in [each for each in improved if each not in risky]:  # an earlier move may no longer be needed
+            without = changed(improved, setting, None)
+            if probe.penalties(without, cases).keys() <= probe.penalties(improved, cases).keys():
+                improved = without
+        without_risk = {setting: value for setting, value in improved.items() if setting not in risky}
+        failing, failing_without_risk = in_parallel(lambda each: probe.penalties(each, cases), (improved, without_risk))
+        fixed = [name for name in probe.penalties(best, cases) if name in failing_without_risk and name not in failing]
+        return RiskyFix(improved, fixed) if fixed else None
 
     def _conflict(self, trade: Trade, wanted: Side, broken: Side) -> Finding:
         """The answer states each check's figure at both values, so this also runs those."""

@@ -93,6 +93,8 @@ class Move(NamedTuple):
     setting: Setting
     value: Decimal
     rank: int = MAIN
+    is_risky: bool = False
+    """It can cause a failure that the scenario need not have. It is tried only if nothing else helps, and never set."""
 
 
 def assignments_of(configuration: Configuration) -> Assignments:

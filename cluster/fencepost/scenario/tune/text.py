@@ -13,6 +13,7 @@ from fencepost.analysis.wording import count, first_few, listed
 from fencepost.base.columns import aligned
 from fencepost.scenario.language.planning.step_jitter import Anchor
 from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, TunedSetting, TuneResult
+from fencepost.scenario.why.setting_table import BROKER_SESSION
 
 _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too high breaks")
 _CHECK_HEADINGS = ("variant", "check", "limit", "was", "now")
@@ -25,7 +26,17 @@ _ANCHORS = {
 
 
 def headline(result: TuneResult) -> str:
-    """Return the answer in a few sentences."""
+    """Return the answer in a few sentences, with the risk of a shorter broker session."""
+    sentences = [_answer(result)]
+    if result.session_risk:
+        sentences.append(f"A shorter broker session has a risk: {result.session_risk}.")
+    if (alternative := result.risky_alternative) is not None:
+        helps = f"A shorter {BROKER_SESSION} would help {listed(alternative.checks)}"
+        sentences.append(f"{helps}, but then {alternative.risk}.")
+    return " ".join(sentences)
+
+
+def _answer(result: TuneResult) -> str:
     settings = listed(result.settings) if result.settings else ""
     if result.answer == "confirmed":
         holds = f"holds{_where(result)}{_seeds(result)}."
@@ -38,6 +49,8 @@ def headline(result: TuneResult) -> str:
         first = f"{_label(one)} needs {result.conflict.setting} to be {_needed(one)}"
         return f"No configuration was found. {first}, and {_label(other)} needs {_needed(other)}."
     checks = listed([_label(check) for check in result.unmoved])
+    if result.risky_alternative is not None:
+        return f"No configuration was found. No safe setting that was tried makes {checks} hold."
     if not result.tried:
         return f"No configuration was found. No known setting moves {checks}."
     return f"No configuration was found. No setting that was tried makes {checks} hold."
@@ -68,11 +81,18 @@ def notes(result: TuneResult) -> Iterator[str]:
         yield f"{_label(result.unmoved[0])} fails on seed {result.unmoved_seed}."
     if result.unmoved and result.tried:
         yield f"Tried: {', '.join(result.tried)}. To try others, use --vary."
+    if (alternative := result.risky_alternative) is not None:
+        yield (
+            f"With {listed(alternative.settings)}, {listed(alternative.checks)} held in the runs that had failed. "
+            f"That is unconfirmed. To accept the risk, name {BROKER_SESSION} in --vary, "
+            "and add controller-silent to failures."
+        )
     if result.companions:
         yield " ".join(f"{each.setting} needs {listed(each.needs)}." for each in result.companions)
     if result.crashes:
         yield f"Some runs crashed, and counted as failures: {'; '.join(first_few(result.crashes, 2))}"
-    costs = [f"{change.trade_off} ({change.name})" for change in result.changes if change.trade_off]
+    with_cost = (change for change in result.changes if change.trade_off not in ("", result.session_risk))
+    costs = [f"{change.trade_off} ({change.name})" for change in with_cost]
     if result.lacks_windows:
         yield "The search was interrupted before it had measured the windows."
     if costs and result.answer == "confirmed":
@@ -151,7 +171,7 @@ def progress_line(stage: str, settings: Sequence[str]) -> str:
 def early_warning(result: TuneResult) -> list[str]:
     """Return the checks that no single setting moves, with the account of the first, while the search goes on."""
     checks = listed([_label(check) for check in result.unmoved])
-    return [*wrapped(f"No single setting moves {checks} on seed {result.unmoved_seed}.", 0, 2), *result.account]
+    return [*wrapped(f"No single safe setting moves {checks} on seed {result.unmoved_seed}.", 0, 2), *result.account]
 
 
 def headline_lines(result: TuneResult) -> list[str]:

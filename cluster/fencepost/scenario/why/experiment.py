@@ -45,7 +45,13 @@ from fencepost.scenario.why.harm import DAMAGE, OVERLAPPING, SEND_ERRORS, harm_o
 from fencepost.scenario.why.moments import other_moments
 from fencepost.scenario.why.remedies import remedies
 from fencepost.scenario.why.screening import Screening, screenings
-from fencepost.scenario.why.setting_table import added_conflicts, java_name, trade_off_of
+from fencepost.scenario.why.setting_table import (
+    added_conflicts,
+    has_controller_failover,
+    java_name,
+    shortens_broker_session,
+    trade_off_of,
+)
 from fencepost.scenario.why.suspects import Suspects
 from fencepost.scenario.why.tuning import SLOW_TIMERS, harms_of, shorter_timers, tuned_settings
 from fencepost.scenario.why.values import values_text
@@ -103,6 +109,8 @@ class Tested:
     runs: list[Observed] = field(default_factory=list)
     delays_discovery: bool = False
     """Whether clients find added partitions later, so that the harm of that can come after the run."""
+    risks_fencing: bool = False
+    """Whether it shortens the broker session of a cluster with several controllers."""
     screened: list[Figures] = field(default_factory=list)
     """The figures of its cheaper runs, which are never shown."""
     is_screened_out: bool = False
@@ -384,7 +392,7 @@ class Experiment:
         """Whether a setting that a user could adopt reduces the worst harm, and does not trade or postpone it."""
         is_reduced = any(self.reduces(tested, worst) for worst in self.repeatable[:1])
         is_doubtful = self.is_trade(tested) or tested.delays_discovery or tested.dodges_fault or tested.is_unreliable
-        return tested.change.can_be_cure and is_reduced and not is_doubtful
+        return tested.change.can_be_cure and is_reduced and not (is_doubtful or tested.risks_fencing)
 
     def _rule_out_together(self, pool: Pool, changes: Sequence[Tested], screening: Screening | None) -> None:
         """Try several settings in one run. More harm rules nothing out, because one may hide another's effect."""
@@ -482,6 +490,7 @@ class Experiment:
             values_text(change, plan, changed),
             weakened(plan, changed),
             delays_discovery=delays_discovery(plan, changed),
+            risks_fencing=has_controller_failover(plan) and shortens_broker_session(plan, changed),
             unrelated=() if strengthens_guarantee else unrelated,
         )
 

@@ -57,6 +57,8 @@ def by_advice(experiment: Experiment) -> dict[Advice, list[Tested]]:
         sections[_advice(experiment, tested)].append(tested)
     sections[Advice.CURE].sort(key=lambda tested: _rank_of_cure(experiment, tested))
     sections[Advice.LESSER_RELIEF].sort(key=experiment.is_trade)
+    for changes in sections.values():
+        changes.sort(key=lambda tested: tested.risks_fencing)
     return {advice: changes for advice, changes in sections.items() if changes}
 
 

@@ -21,11 +21,14 @@ from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import counterpart, definition
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.changes import Change, Path, paths_of
-from fencepost.scenario.why.values import client_number, number_at, own_name, own_number, value_at
+from fencepost.scenario.why.values import broker_configs, client_number, number_at, own_name, own_number, value_at
 
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 RETRIES_MAX = 2**31 - 1
 """The default of Java and of librdkafka. The delivery timeout then ends a send."""
+BROKER_SESSION = "broker.session.timeout.ms"
+SHORT_SESSION_RISK = "healthy brokers can be fenced when the active controller falls silent, or when they pause"
+"""A broker needs several heartbeats and request timeouts to find the next controller. More heartbeats hardly help."""
 
 
 class TradeOffs(NamedTuple):
@@ -91,7 +94,7 @@ _OF_VALUES = {
     "reconnect.backoff.ms": _BACKOFF,
     "reconnect.backoff.max.ms": _BACKOFF,
     "enable.idempotence": TradeOffs(higher="it needs acks=all, and at most 5 requests in flight"),
-    "broker.session.timeout.ms": TradeOffs("a shorter pause fences a broker", "a crashed leader is replaced later"),
+    BROKER_SESSION: TradeOffs(SHORT_SESSION_RISK, "a crashed leader is replaced later"),
     "replica.lag.time.max.ms": TradeOffs(
         "a slow follower leaves the ISR sooner", "a stuck follower blocks writes for longer"
     ),
@@ -155,13 +158,22 @@ def _is_librdkafka(client: Client) -> bool:
     return client.library == "librdkafka"
 
 
+def _is_java(client: Client) -> bool:
+    return client.library == "java"
+
+
+def _limits_reconnect_backoff(client: Client) -> bool:
+    """Java's maximum follows the backoff, unless it is stated."""
+    return _is_librdkafka(client) or (_is_java(client) and "reconnect.backoff.max.ms" in client.config)
+
+
 def _is_librdkafka_member(client: Client) -> bool:
     return _is_librdkafka(client) and is_classic_member(client)
 
 
 def _limits_java_delivery(client: Client) -> bool:
     """Java extends only its default."""
-    return client.library == "java" and "delivery.timeout.ms" in client.config
+    return _is_java(client) and "delivery.timeout.ms" in client.config
 
 
 def _group_ties(prefix: str) -> tuple[_Tie, ...]:
@@ -177,8 +189,10 @@ def _group_ties(prefix: str) -> tuple[_Tie, ...]:
 
 _TIES = (
     # Kafka logs an error for fewer than two heartbeats in a session (`KafkaConfig.validateValues`).
-    _Tie("broker.heartbeat.interval.ms", "broker.session.timeout.ms", "lesser", factor=2),
+    _Tie("broker.heartbeat.interval.ms", BROKER_SESSION, "lesser", factor=2),
     _Tie("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
+    _Tie("replica.fetch.wait.max.ms", "replica.socket.timeout.ms"),
+    _Tie("connection.failed.authentication.delay.ms", "connections.max.idle.ms", margin=1),
     *_group_ties("group.consumer"),
     *_group_ties("group.share"),
     _Tie("group.share.min.record.lock.duration.ms", "group.share.record.lock.duration.ms", "lesser"),
@@ -191,7 +205,10 @@ _TIES = (
     _Tie("request.timeout.ms", "delivery.timeout.ms", "greater", _limits_java_delivery, plus="linger.ms"),
     _Tie("linger.ms", "delivery.timeout.ms", "greater", _limits_java_delivery, plus="request.timeout.ms"),
     _Tie("session.timeout.ms", "max.poll.interval.ms", "either", _is_librdkafka_member),
-    _Tie("reconnect.backoff.ms", "reconnect.backoff.max.ms", "either", _is_librdkafka),
+    _Tie("reconnect.backoff.ms", "reconnect.backoff.max.ms", "either", _limits_reconnect_backoff),
+    # A client warns of a value above its maximum, and uses the maximum (`warnDisablingExponentialBackoff`).
+    _Tie("retry.backoff.ms", "retry.backoff.max.ms", "either", lambda client: client.library != "aiokafka"),
+    _Tie("socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms", "either", _is_java),
     _Tie("linger.ms", "delivery.timeout.ms", "greater", _is_librdkafka, margin=1),
     # librdkafka accepts a smaller margin, but warns that its fetches will time out.
     _Tie("fetch.max.wait.ms", "request.timeout.ms", clients=_is_librdkafka, margin=1000),
@@ -347,7 +364,7 @@ def _pairs_of(plan: Plan, owner: str | None) -> Iterator[_Pair]:
     def path_of(config: str) -> Path | None:
         if owner and client and (name := own_name(client, config)):
             return "clients", owner, "config", name
-        is_of_brokers = config in DEFINITIONS and config not in NUMBERS
+        is_of_brokers = client is None or (config in DEFINITIONS and config not in NUMBERS)
         return ("cluster", "config", config) if is_of_brokers else None
 
     for tie in _TIES:
@@ -375,8 +392,25 @@ def trade_off_of_value(config: str, old: float, new: float) -> str:
     return trade_offs.lower if (new < 0, new) < (old < 0, old) else trade_offs.higher
 
 
+def broker_session_ms(plan: Plan) -> int:
+    """Return how long the controller waits for a broker's heartbeat."""
+    return broker_configs(plan).integer(BROKER_SESSION)
+
+
+def shortens_broker_session(before: Plan, after: Plan) -> bool:
+    """Whether some changes shorten it, be that by its config or by a profile."""
+    return broker_session_ms(after) < broker_session_ms(before)
+
+
+def has_controller_failover(plan: Plan) -> bool:
+    """Whether another controller can take over, and fence the brokers that have not found it in time."""
+    return len(plan.cluster.controllers) > 1
+
+
 def trade_off_of(change: Change, plan: Plan, changed: Plan) -> str:
-    """Return the cost of a change, from its first setting that has one."""
+    """Return the cost of a change, from its first setting that has one. The risk to the brokers comes first."""
+    if shortens_broker_session(plan, changed):
+        return SHORT_SESSION_RISK
     if change.trade_off:
         return change.trade_off
     for path in paths_of(change.patch):

@@ -47,10 +47,12 @@ def own_number(client: Client, name: str) -> int | None:
 
 
 def number_at(plan: Plan, path: Path) -> int | None:
-    """Return the value of a numeric config of a client or of the brokers, or None if that is not known."""
+    """Return the value of a numeric config of a client or of the brokers, or None if it is unknown or off."""
     if path[0] == "clients":
         return own_number(plan.stated_clients[path[1]], path[-1])
-    return broker_configs(plan).integer(path[-1])
+    number = broker_configs(plan).integer(path[-1])
+    is_off = number < 0 and path[-1] == "connections.max.idle.ms"
+    return None if is_off else number
 
 
 def values_text(change: Change, plan: Plan, changed: Plan) -> str:
