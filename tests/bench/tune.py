@@ -53,7 +53,7 @@ class Target(NamedTuple):
 
 PROBLEMS = {
     "example": Target(EXAMPLE, "confirmed", runs=113),
-    "conflict": Target(EXAMPLE.replace("for: 7s", "for: 20s").replace("duration: 12s", "duration: 26s"), "conflict"),
+    "conflict": Target(EXAMPLE.replace("for: 7s", "for: 30s").replace("duration: 12s", "duration: 36s"), "conflict"),
     "failures": Target(ZONES, "confirmed", candidate=2, total=6),
     "large": Target(Path(__file__).with_suffix(".yaml").read_text(), "confirmed"),
 }
