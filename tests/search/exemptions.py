@@ -21,8 +21,8 @@ from itertools import pairwise
 from tests.search.stuck_clients import CLIENTS_RECOVER, needs_a_disabled_transaction_version, stuck_as_on_kafka
 
 from fencepost.analysis.causes.contract import LATE_END_TXN, MARKER_EXPIRED
+from fencepost.analysis.clients.copy_names import original_name
 from fencepost.analysis.cluster.incarnations import with_incarnations
-from fencepost.analysis.invariants.catalogue.copied_exactly_once import original_name
 from fencepost.analysis.report.result import CheckResult, RunResult, verdict_of
 from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.features import ELR_FEATURE

@@ -37,6 +37,9 @@ OWN_CLIENTS = frozenset({OPERATOR, SET_UP, PROBE, READER, INPUT_WRITER, FEED, OU
 
 RESERVED_NAMES = OWN_CLIENTS | {LAB}
 
+POISON = b"\xff\xfe malformed "
+"""The start of a built-in producer's value that consumers cannot deserialize."""
+
 _PROBE_PREFIX = f"{PROBE}-"
 
 

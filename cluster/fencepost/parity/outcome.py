@@ -15,8 +15,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import inf
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
+from fencepost.analysis.clients.copy_names import original_name
 from fencepost.analysis.cluster.steps import Steps
-from fencepost.analysis.invariants.catalogue.copied_exactly_once import original_name
 from fencepost.analysis.wording import listed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import is_internal_partition
@@ -214,7 +214,7 @@ def group_of(name: str, client: Client) -> str | None:
 
 def _groups(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, str]]) -> dict[str, dict[str, str]]:
     processed = _processed(plan, trace, stored)
-    copiers = {name for name, client in plan.clients.items() if client.transact}  # they name each attempt differently
+    copiers = {name for name, client in plan.clients.items() if client.to}  # they name each attempt differently
     sent: dict[tuple[str, str], list[str]] = {}
     acknowledged_us: dict[tuple[str, str], int] = {}
     for traced in select(trace, RecordSent, RecordAcknowledged):
@@ -262,7 +262,9 @@ def _processed(plan: Plan, trace: Sequence[Traced], stored: Counter[tuple[str, s
         is_released = isinstance(event, ShareRecordProcessed) and event.acknowledgement == "release"
         if traced.node in groups and not is_released:
             counts[groups[traced.node], event.topic, event.value] += 1
-    routes = {(client.group or name, client.topic, client.to) for name, client in plan.clients.items() if client.to}
+    routes = {
+        (client.group or name, client.topic, client.to) for name, client in plan.clients.items() if client.transact
+    }
     for group, source, output in routes:
         for (topic, value), copies in stored.items():
             if topic == output and (original := original_name(value)):

@@ -114,7 +114,7 @@ def count_findings(plan: Plan, kafka: OtherCounts, simulated: OtherCounts) -> It
 
 def figure_findings(plan: Plan, kafka: RunResult, simulated: RunResult) -> Iterator[Finding]:
     """Compare the figures that the two results report. Those come from the checks, which an `Outcome` does not use."""
-    producers = [client for client in plan.clients.values() if client.produce or client.transact]
+    producers = [client for client in plan.clients.values() if client.writes]
     sent = max(kafka.sent, simulated.sent)
     slack = min(sum(_slack(client, sent) for client in producers), sent / 3)
     # Where all producers have a guarantee, none and one are different.

@@ -213,6 +213,8 @@ def test_every_invariant_is_tested_with_an_invalid_history() -> None:
         "read-committed-below-lso",
         "no-stuck-lso",
         "copied-exactly-once",
+        # tests/scenario/workloads/test_plain_copiers.py
+        "copied-at-least-once",
         # tests/mutants/modern_group_mutants.py
         "commits-fenced-by-member-epoch",
         "every-partition-assigned",

@@ -42,7 +42,7 @@ def test_a_check_with_nothing_to_observe_is_inconclusive() -> None:
         "no-lost-acks", "no-duplicates", "per-partition-order", "per-key-order", "single-value-per-offset",
         "worked-at-least-once", "worked-at-most-once", "committed-offsets-kept", "one-owner-per-generation",
         "transactions-atomic", "aborted-never-read", "read-committed-below-lso", "no-stuck-lso", "clients-recover",
-        "copied-exactly-once", "compaction-keeps-the-latest", "acks-all-means-committed",
+        "copied-at-least-once", "copied-exactly-once", "compaction-keeps-the-latest", "acks-all-means-committed",
         "consumers-below-high-watermark", "lost == 0", "duplicates == 0",
     ]  # fmt: skip
     result = run("", *names)

@@ -15,11 +15,12 @@ _TOGETHER_US = 200_000
 _REPEATS_MAX = 2
 
 
-def link_of(reason: Reason, at_s: float, times: int = 1) -> Link:
+def link_of(run: IndexedRun, reason: Reason, at_us: int, times: int = 1) -> Link:
     """Return the link of an event or a part that occurred a number of times."""
+    reason = replace(reason, configs=tuple(map(run.as_stated, reason.configs)))
     return Link(
         reason.kind,
-        at_s,
+        run.seconds(at_us),
         sentence(reason, times),
         subject=reason.subject,
         parties=reason.parties,
@@ -57,9 +58,9 @@ def event_links(run: IndexedRun, events: Iterable[Reason]) -> list[Link]:
     links = []
     for first, *repeats in alike.values():
         if len(repeats) < _REPEATS_MAX:
-            links += [link_of(event, run.seconds(event.time_us)) for event in (first, *repeats)]
+            links += [link_of(run, event, event.time_us) for event in (first, *repeats)]
         else:
-            links.append(link_of(_with_evidence(first, repeats), run.seconds(first.time_us), 1 + len(repeats)))
+            links.append(link_of(run, _with_evidence(first, repeats), first.time_us, 1 + len(repeats)))
     return sorted(links, key=lambda link: link.at_s)
 
 

@@ -18,7 +18,7 @@ from fencepost.analysis.account.of_request import Requests, error_causes
 from fencepost.analysis.account.of_send import OpenTransaction, SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Overlap
 from fencepost.analysis.account.reason import Now, Reason, between
-from fencepost.analysis.account.records import Record, appends_of
+from fencepost.analysis.account.records import Record, appends_of, sent_record
 from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.base.ids import TRANSACTION_TOPIC
@@ -51,6 +51,7 @@ class ReadWait:
         self._members = GroupWait(run, group, partition.names[0], start_us) if group else None
         self._backlog = Backlog(partition, self._readers, (events.RecordConsumed, ShareRecordProcessed), start_us)
         self._requests = cache(partial(Requests, partition, since_us=start_us))
+        self._sends = cache(self._send_wait)
         self._stored_us = self._storage_time(end_us)
         self._send = SendWait(
             partition, record.producer, record.sent_us, end_us, stored_us=self._stored_us, offset=record.offset
@@ -238,6 +239,7 @@ class ReadWait:
         return (
             self._absence(now, reader)
             or work_wait(run, now, reader)
+            or self._copy_wait(now, reader)
             or self._replica_wait(now, reader, requests)
             or requests.wait(now)
             or self._offsets_wait(now, reader)
@@ -248,6 +250,24 @@ class ReadWait:
             or self._backlog_wait(now, reader)
             or self._first_fetch_wait(now, reader)
         )
+
+    def _copy_wait(self, now: Now, reader: str) -> Reason | None:
+        """A copier that waits for its sends reads nothing meanwhile."""
+        run = self._run
+        copier = run.workload(reader, now.time_us)
+        if not copier.writes or (last_sent := now.last(run.of(events.RecordSent, node=reader))) is None:
+            return None
+        outcome = now.next(run.of(events.RecordAcknowledged, events.RecordFailed, events.RecordUnknown, node=reader))
+        if outcome is None or not copier.awaits_copies:
+            return None
+        sent = run.of(events.RecordSent, value=outcome.event.value)[0]
+        return self._sends(sent)(now) if sent.time_us <= last_sent.time_us else None
+
+    def _send_wait(self, sent: Traced[events.RecordSent]) -> SendWait:
+        copy = sent_record(self._run, sent)
+        assert copy.outcome is not None
+        partition = Partition(self._run, copy.partition)
+        return SendWait(partition, copy.producer, copy.sent_us, copy.outcome.time_us, offset=copy.offset)
 
     def _replica_wait(self, now: Now, reader: str, requests: Requests) -> Reason | None:
         """A consumer stays with the follower that its leader chose until a request to that one fails."""

@@ -76,7 +76,7 @@ def account_of_wait(run: IndexedRun, harm: Harm) -> Account:
         )
     else:
         blocker = ReadWait(run, record, harm)
-    return _account(run, _of_record(harm, record), blocker, _giving_up(run, record, end_us))
+    return _account(run, _of_record(harm, record), blocker, giving_up(run, record, end_us))
 
 
 def _without_record(run: IndexedRun, harm: Harm) -> Blocker:
@@ -113,7 +113,7 @@ def account_of_failure(run: IndexedRun, harm: Harm, errors: set[str]) -> Account
     blocker = SendWait(Partition(run, record.partition), harm.client, record.sent_us, end_us)
     last_reason = blocker(Now(end_us, end_us))  # a send can fail at once
     causes = _without_healing(run, last_reason.causes if last_reason else (), end_us)
-    endings = _giving_up(run, record, end_us)
+    endings = giving_up(run, record, end_us)
     has_expired = any(config.name.endswith(".ms") for ending in endings for config in ending.configs)
     is_rejected = not has_expired and any(ending.kind == "gave-up" for ending in endings)
     rejection = blocker.rejection(Now(end_us, end_us)) if is_rejected else []
@@ -136,7 +136,7 @@ def _of_record(harm: Harm, record: Record) -> Harm:
     return replace(harm, partition=str(record.partition), offset=record.offset, value=record.value)
 
 
-def _giving_up(run: IndexedRun, record: Record, end_us: int) -> list[Reason]:
+def giving_up(run: IndexedRun, record: Record, end_us: int) -> list[Reason]:
     """Return the failure with which a wait ended, and the configs that its producer reported for it."""
     outcome = record.outcome
     if outcome is None or not hasattr(outcome.event, "error") or abs(outcome.time_us - end_us) > SLIVER_US:
@@ -213,7 +213,7 @@ def _joined(stretches: list[_Part]) -> list[_Part]:
 
 
 def _meanwhile_link(run: IndexedRun, wait: _Part) -> Link:
-    link, length_s = link_of(wait.reason, run.seconds(wait.start_us)), round(wait.length_us / US_PER_SECOND, 3)
+    link, length_s = link_of(run, wait.reason, wait.start_us), round(wait.length_us / US_PER_SECOND, 3)
     text = meanwhile_sentence(wait.reason, length_s)
     return replace(link, text=text, meanwhile_s=length_s, steps=faults.steps_of(wait.causes))
 
@@ -225,5 +225,5 @@ def _part_links(run: IndexedRun, parts: list[_Part]) -> Iterator[Link]:
         wait_ms = round((total_us + part.length_us) / 1000) - round(total_us / 1000)
         total_us += part.length_us
         if wait_ms:
-            link = link_of(part.reason, run.seconds(part.start_us), part.periods)
+            link = link_of(run, part.reason, part.start_us, part.periods)
             yield replace(link, wait_s=wait_ms / 1000, steps=faults.steps_of(part.causes))

@@ -42,6 +42,16 @@ class Record(NamedTuple):
         return self.outcome.time_us if self.outcome and self.offset >= 0 else None
 
 
+def sent_record(run: IndexedRun, sent: Traced[RecordSent]) -> Record:
+    """Return the record of a built-in producer's send. A reader may know an offset that the producer never learned."""
+    value = sent.event.value
+    outcome = next(iter(run.of(*_OUTCOMES, value=value)), None)
+    places = (outcome, *run.of(RecordConsumed, value=value))
+    offsets = (getattr(place.event, "offset", -1) for place in places if place is not None)
+    offset = next((offset for offset in offsets if offset >= 0), -1)
+    return Record(_partition_of(sent), sent.node, sent.time_us, offset, value, outcome)
+
+
 def failed_record(run: IndexedRun, producer: str, errors: set[str]) -> Record | None:
     """Return a producer's first send with the most frequent of some errors. Certain failures come first."""
     failures = [one for one in run.of(RecordFailed, RecordUnknown, node=producer) if one.event.error in errors]

@@ -163,6 +163,13 @@ class IndexedRun:
         known = self._client_configs[client]
         return tuple(known[name] for name in names if name in known)
 
+    def as_stated(self, config: Config) -> Config:
+        """Return a copier's config with the prefix under which it has that value, as in `producer.linger.ms`."""
+        stated = self.workload(config.owner, self.zero_us).configs
+        names = (f"{side}.{config.name}" for side in ("producer", "consumer"))
+        name = next((name for name in names if f"{name}={config.value}" in stated), config.name)
+        return Config(name, config.value, config.owner)
+
     def client_us(self, client: str, name: str) -> int:
         """Return a client's config of milliseconds in microseconds, or 0 if it is not known."""
         return sum(round(1000 * float(config.value)) for config in self.client_configs(client, name))

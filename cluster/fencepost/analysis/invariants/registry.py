@@ -16,6 +16,7 @@ from fencepost.analysis.invariants.catalogue.committed_offsets_kept import Commi
 from fencepost.analysis.invariants.catalogue.compaction_keeps_the_latest import CompactionKeepsTheLatest
 from fencepost.analysis.invariants.catalogue.consistent_read import ConsistentRead
 from fencepost.analysis.invariants.catalogue.consumers_below_high_watermark import ConsumersBelowHighWatermark
+from fencepost.analysis.invariants.catalogue.copied_at_least_once import CopiedAtLeastOnce
 from fencepost.analysis.invariants.catalogue.copied_exactly_once import CopiedExactlyOnce
 from fencepost.analysis.invariants.catalogue.epochs_never_go_back import EpochsNeverGoBack
 from fencepost.analysis.invariants.catalogue.every_partition_assigned import EveryPartitionAssigned
@@ -145,6 +146,7 @@ _NAMED: tuple[type[Invariant], ...] = (
     AbortedNeverRead,
     ReadCommittedBelowLso,
     NoStuckLso,
+    CopiedAtLeastOnce,
     CopiedExactlyOnce,
     CompactionKeepsTheLatest,
     ClientsRecover,

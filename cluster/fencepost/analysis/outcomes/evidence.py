@@ -107,7 +107,7 @@ class Evidence:
     since_us: int = 0
     workloads: Sequence[str] = ()
     copied_topics: Sequence[tuple[str, str]] = ()
-    """The input and output topic of each `transact` workload that ran."""
+    """The input and output topic of each copier that ran."""
 
     awaited_timers: Mapping[str, str] = field(default_factory=dict)
     """For a stalled workload: the session or throttle that still held it up, if one did."""

@@ -7,7 +7,7 @@ from itertools import chain
 
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account
-from fencepost.analysis.account.of_copy import account_of_failed_copy
+from fencepost.analysis.account.of_copy import account_of_copy
 from fencepost.analysis.account.of_partition import account_of_replicas
 from fencepost.analysis.account.of_record import (
     account_of_rebalances,
@@ -73,8 +73,8 @@ def _account(result: RunResult, run: IndexedRun, harm: Harm, end_us: int) -> Acc
     elif harm.kind == "group-state":
         account = account_of_rebalances(run, harm)
     elif harm.kind in _OF_RECORDS:
-        failed_copy = None if _anomalies_of(result, harm) else account_of_failed_copy(run, harm)
-        account = failed_copy or _of_record(result, run, harm)
+        of_copy = None if _anomalies_of(result, harm) else account_of_copy(run, harm)
+        account = of_copy or _of_record(result, run, harm)
     return account or what_happened(run, end_us, harm)
 
 

@@ -39,6 +39,11 @@ class WorkloadStarted(TraceEvent, frozen=True):
         """The topics in `reads`, which separates them with commas."""
         return self.reads.split(",") if self.reads else []
 
+    @property
+    def awaits_copies(self) -> bool:
+        """Whether it commits its input only when the copies are acknowledged, and otherwise copies it again."""
+        return bool(self.reads and self.writes) and (bool(self.transactional_id) or "commit=after" in self.configs)
+
 
 class WorkloadEnded(TraceEvent, frozen=True):
     """A workload's process ended. `problem` is empty if it was working."""

@@ -97,10 +97,10 @@ def narrator_of(plan: Plan) -> Narrator:
 def _client_text(name: str, client: Client) -> str:
     if client.produce is not None:
         return f"{name} writes to the topic {client.produce} with acks={client.acks}."
-    if client.consume is not None:
+    if client.to is None:
         return f"{name} reads {', '.join(client.read_topics)}."
     sharing = "" if client.group is None else f", as a member of group {client.group}"
-    return f"{name} copies {client.transact} to {client.to}{sharing}."
+    return f"{name} copies {', '.join(client.read_topics)} to {client.to}{sharing}."
 
 
 def worst_exit_code(codes: Iterable[int]) -> int:

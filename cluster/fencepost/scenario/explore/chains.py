@@ -163,7 +163,7 @@ class ChainGenerator:
         name = self._rng.choice(list(self._clients))
         client = self._clients[name]
         config = "session.timeout.ms" if client.group or client.share_group else "transaction.timeout.ms"
-        timeout_ms = int(client.config.get(config, CLIENT_TIMEOUT_MS))
+        timeout_ms = int(client.merged_config.get(config, CLIENT_TIMEOUT_MS))
         if client.has_member_epochs:
             timeout_ms = self._lock_ms if client.share_group else self._member_session_ms
         lasts_ms = timeout_ms * self._rng.uniform(1, 1.5)

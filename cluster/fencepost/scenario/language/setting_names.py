@@ -98,6 +98,7 @@ def _client_paths(scenario: Scenario) -> Iterator[str]:
         keys += ["instances", "library", "rack", "grace"]
         keys += ["restart-backoff"] if client.restarts_after_crash else []
         keys += ["acks", "rate", "size"] if client.produce else []
+        keys += ["acks"] if client.is_plain_copier else []
         keys += ["compression-ratio"] if client.size else []
         keys += ["work", "commit"] if client.consume and client.group else []
         keys += ["committed"] if client.group else []

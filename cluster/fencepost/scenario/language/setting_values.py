@@ -59,9 +59,9 @@ def _client_values(client: Client) -> dict[str, Any]:
         return values | {f"config/{name}": value_in_effect(client, name) for name in names}
     if client.library != "java" or client.share_group or client.transact:
         return values
-    config = (
-        ProducerConfig.from_properties(client.producer_properties)
-        if client.produce
-        else ConsumerConfig.from_properties(client.consumer_properties)
-    )
-    return values | {f"config/{name}": getattr(config, name.replace(".", "_")) for name in config.names()}
+    configs: list[ProducerConfig | ConsumerConfig] = []
+    if client.writes:
+        configs.append(ProducerConfig.from_properties(client.as_producer.producer_properties))
+    if client.read_topics:
+        configs.append(ConsumerConfig.from_properties(client.as_consumer.consumer_properties))
+    return values | {f"config/{name}": getattr(one, name.replace(".", "_")) for one in configs for name in one.names()}

@@ -17,7 +17,7 @@ from fencepost.client.consumer.config import assignor_names
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.models import ConfigChange, Quota, Reassign, SkipTime
 from fencepost.scenario.language.keys.client_configs import ASSIGNORS, CLASSIC_ONLY
-from fencepost.scenario.language.keys.clients import INSTANCES_MAX, Client
+from fencepost.scenario.language.keys.clients import INSTANCES_MAX, Client, split_prefix
 from fencepost.scenario.language.planning.plan import OperationAction, Plan, PlannedStep
 from fencepost.scenario.why.changes import Change, Origin, Path, patch_of
 from fencepost.scenario.why.setting_table import (
@@ -177,6 +177,14 @@ def _flush_each_write(plan: Plan) -> Edits:
     return _topics("flush.messages", 1, lambda now, _: now != "1")(plan) if has_power_loss else {}
 
 
+def _has_weak_acks(client: Client) -> bool:
+    return client.writes is not None and not client.is_transactional and client.acks != "all"
+
+
+def _commits_before_sends(client: Client) -> bool:
+    return client.is_plain_copier and not client.commits_after_sends
+
+
 def _stores_offsets_early(client: Client) -> bool:
     return client.library == "librdkafka" and client.commits_automatically and not client.stores_after_work
 
@@ -186,7 +194,7 @@ def _is_uncompressed(client: Client) -> bool:
 
 
 def _rebalances_eagerly(client: Client) -> bool:
-    is_cooperative = assignor_names(client.config.get(ASSIGNORS, "")) == ["cooperative-sticky"]
+    is_cooperative = assignor_names(client.merged_config.get(ASSIGNORS, "")) == ["cooperative-sticky"]
     return is_classic_member(client) and client.library != "aiokafka" and not is_cooperative
 
 
@@ -206,8 +214,8 @@ def _new_protocol(plan: Plan) -> Edits:
     return edits | {
         ("clients", name, "config", config): None
         for name in names
-        for config in CLASSIC_ONLY
-        if config in plan.stated_clients[name].config
+        for config in plan.stated_clients[name].config
+        if split_prefix(config)[1] in CLASSIC_ONLY
     }
 
 
@@ -234,7 +242,7 @@ REMEDIES = (
     Remedy(
         "acks=all",
         _LOSS,
-        _clients(lambda client: client.produce and client.acks != "all", {"acks": "all"}),
+        _clients(_has_weak_acks, {"acks": "all"}),
         is_default=True,
         trade_off=_WAITS_FOR_ISR,
     ),
@@ -242,7 +250,7 @@ REMEDIES = (
         "enable.idempotence=true",
         ("duplicates", "reordered"),
         _clients(
-            lambda client: client.produce and client.acks == "all" and not client.is_idempotent,
+            lambda client: client.writes and client.acks == "all" and not client.is_idempotent,
             {"enable.idempotence": True},
         ),
         is_default=True,
@@ -250,7 +258,7 @@ REMEDIES = (
     Remedy(
         "acks=all and idempotence",
         ("duplicates", "reordered"),
-        _clients(lambda client: client.produce and client.acks != "all", {"acks": "all", "enable.idempotence": True}),
+        _clients(_has_weak_acks, {"acks": "all", "enable.idempotence": True}),
         trade_off=_WAITS_FOR_ISR,
     ),
     Remedy("more replicas", (*_LOSS, *_WAIT), _more_replicas, trade_off=_MORE_COPIES),
@@ -294,6 +302,14 @@ REMEDIES = (
         is_default=True,
     ),
     Remedy(
+        "commits after the sends",
+        (*_LOSS, "failed", "unknown", "check"),
+        _clients(_commits_before_sends, {"commit": "after", "enable.auto.commit": None}),
+        trade_off="each batch waits for its acknowledgements, and a crash repeats it",
+        links=("early-commit",),
+        removes_cause=True,
+    ),
+    Remedy(
         "auto.offset.reset=earliest",
         ("skipped", "missed", "check"),
         _clients(lambda client: client.group and client.offset_reset != "earliest", {"auto.offset.reset": "earliest"}),
@@ -308,7 +324,9 @@ REMEDIES = (
     Remedy(
         "static membership",
         (*_LAG, "repeated"),
-        _clients(lambda client: client.group and "group.instance.id" not in client.config, {"group.instance.id": "{}"}),
+        _clients(
+            lambda client: client.group and "group.instance.id" not in client.merged_config, {"group.instance.id": "{}"}
+        ),
         trade_off="the partitions of a stopped member wait for its session timeout",
     ),
     Remedy(

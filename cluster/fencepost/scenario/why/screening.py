@@ -14,7 +14,7 @@ from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.clients import Client, source_topics
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.why.changes import Change, Path, patch_of, paths_of, runnable
@@ -109,18 +109,9 @@ def _lower_rates(plan: Plan, rate_of: Callable[[int], int]) -> dict[str, int]:
     return rates
 
 
-def _source_topics(plan: Plan, reader: Client) -> list[str]:
-    """Return the topics that a client reads, and those that are copied to them."""
-    topics = list(reader.read_topics)
-    for topic in topics:  # the list grows
-        copied = {client.transact for client in plan.stated_clients.values() if client.to == topic}
-        topics += (source for source in copied if source and source not in topics)
-    return topics
-
-
 def _topics_with_fixed_work(plan: Plan, reader: Client) -> list[str]:
     """Return a reader's sources if its `work` cannot grow, because it also gets records that no lower rate reduces."""
-    topics = _source_topics(plan, reader) if reader.work else []
+    topics = source_topics(plan.stated_clients.values(), reader) if reader.work else []
     is_prefilled = any(topic.records for name, topic in plan.scenario.cluster.topics.items() if name in topics)
     has_counted_records = any(client.count for client in plan.stated_clients.values() if client.produce in topics)
     return topics if is_prefilled or has_counted_records else []
@@ -130,7 +121,7 @@ def _slower_work(plan: Plan, rates: Mapping[str, int]) -> dict[Path, str | int] 
     """Return the `work` and batch size that keep each consumer as busy, or None if a batch is too small to shrink."""
     edits: dict[Path, str | int] = {}
     for name, reader in plan.stated_clients.items():
-        topics = _source_topics(plan, reader)
+        topics = source_topics(plan.stated_clients.values(), reader)
         producers = {other: client for other, client in plan.stated_clients.items() if client.produce in topics}
         if not reader.work or rates.keys().isdisjoint(producers):
             continue

@@ -7,7 +7,7 @@ from fencepost.base.plain_text import shown
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.keys.client_configs import accepted_configs
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.clients import Client, split_prefix
 from fencepost.scenario.language.keys.library_configs import counterpart, spelling
 from fencepost.scenario.language.keys.librdkafka_configs import OFF_AT_ZERO, PROPERTIES
 from fencepost.scenario.language.planning.plan import Plan
@@ -36,6 +36,8 @@ def client_number(client: Client, config: str) -> int | None:
 
 def own_number(client: Client, name: str) -> int | None:
     """The same for a config of the client's library. One that is turned off has its greatest value."""
+    prefix, name = split_prefix(name)
+    client = client.side(prefix)
     value = client.config.get(name, _client_default(client, name))
     if not isinstance(value, str | int):
         return None
@@ -105,7 +107,8 @@ def _client_default(client: Client, key: str) -> object:
     }
     if client.library == "librdkafka" and key in PROPERTIES and key not in of_workload:
         return client.librdkafka.text(key)
-    if key in of_workload or client.library != "java" or client.transact:
+    if key in of_workload or client.library != "java":
         return of_workload.get(key)
-    newest = getattr(ProducerConfig if client.writes else ConsumerConfig, key.replace(".", "_"), None)
+    is_of_producer = client.writes and (key in ProducerConfig.names() or not client.reads)
+    newest = getattr(ProducerConfig if is_of_producer else ConsumerConfig, key.replace(".", "_"), None)
     return None if newest is None else client.java_config.get(key, newest)

@@ -75,7 +75,7 @@ class Workload(CoroutineClient, ABC):
 
     def limits_of(self, error: BaseException) -> tuple[str, ...]:
         """Return the configs that made the producer give up with an error."""
-        return self.library.limits_of(self.target, self.client, error)
+        return self.library.limits_of(self.target, self.client.as_producer, error)
 
     @classmethod
     @abstractmethod
@@ -203,11 +203,11 @@ class Workload(CoroutineClient, ABC):
 
     def new_producer(self, client: Client) -> Any:
         """Return an unstarted producer of the client's library."""
-        return self._adopt(self.library.producer(self.target, self.name, client))
+        return self._adopt(self.library.producer(self.target, self.name, client.as_producer))
 
     def new_consumer(self, client: Client) -> Any:
         """Return an unstarted consumer of the client's library."""
-        return self._adopt(self.library.consumer(self.target, self.name, client))
+        return self._adopt(self.library.consumer(self.target, self.name, client.as_consumer))
 
     def sticky_partition(self, producer: Any) -> int | None:
         """Return the partition of the next record, if the producer chooses it."""

@@ -88,11 +88,13 @@ class Workloads:
         """Let every client finish its outstanding work and begin nothing new.
 
         A consumer stays while it `awaits_records`, or a copier may write more. One that is `behind` only has to show
-        that it works, because catching up after the healing proves nothing.
+        that it works, because catching up after the healing proves nothing. A copier always catches up, so that a
+        record without a copy is a lost one.
         """
         for name, workload in self.controls.items():
             workload.stop_sending()
-            if workload.client.consume is not None and name not in behind:
+            catches_up = name not in behind or workload.client.is_plain_copier
+            if workload.client.consume is not None and catches_up:
                 workload.awaits_records = partial(self._awaits_records, workload, awaits_records)
 
     def _awaits_records(self, reader: Workload, awaits_records: Callable[[str], bool]) -> bool:
@@ -120,9 +122,10 @@ class Workloads:
     def copied_topics(self) -> list[tuple[str, str]]:
         """Return the input and output topic of each copier that ran."""
         return [
-            (control.client.topic, control.client.to)
+            (topic, control.client.to)
             for control in self.controls.values()
             if control.client.to and control.has_run
+            for topic in control.client.read_topics
         ]
 
     def stalled(self) -> dict[str, str]:

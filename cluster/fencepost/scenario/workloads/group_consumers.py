@@ -19,13 +19,13 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import POISON
 from fencepost.base.trace.waits import COMMIT, BatchRevoked, WorkloadFailed
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.base import WIND_DOWN_S, Workload
 from fencepost.scenario.workloads.consumers import ConsumerWorkload
-from fencepost.scenario.workloads.records import POISON
 
 RESTART_DELAY_S = 1.0
 
@@ -35,8 +35,8 @@ class GroupConsumer(ConsumerWorkload):
 
     @classmethod
     def accepts(cls, client: Client) -> bool:
-        """Accept consumers with a group."""
-        return client.consume is not None and client.group is not None
+        """Accept consumers with a group that write nothing."""
+        return client.consume is not None and client.group is not None and client.to is None
 
     async def run(self) -> None:
         """Consume, and start a new client whenever the application exits."""
@@ -127,7 +127,13 @@ class GroupConsumer(ConsumerWorkload):
                 await asyncio.sleep(self.client.work / US_PER_SECOND)
             if clock() >= exit_s:
                 return False
-            self.report_processed(records.popleft())
+            if not await self._finish_record(records.popleft()):
+                return False
+        return True
+
+    async def _finish_record(self, record: Any) -> bool:
+        """End the work on a record. Return False if the application exits."""
+        self.report_processed(record)
         return True
 
     async def _commit(self, consumer: Any, client: Client) -> None:
@@ -149,7 +155,7 @@ def longest_hold_up_s(member: Workload) -> float:
     An eviction takes three batches: the member finishes one, repeats it after rejoining, and then gets new records.
     """
     client, batch_s = member.client, _full_batch_s(member.client)
-    session_s = int(client.config.get("session.timeout.ms", ConsumerConfig.session_timeout_ms)) / 1000
+    session_s = int(client.merged_config.get("session.timeout.ms", ConsumerConfig.session_timeout_ms)) / 1000
     is_slow = batch_s > WIND_DOWN_S and not batch_exceeds_poll_interval(client)
     return (2 * session_s if member.was_killed else 0) + (3 * batch_s if is_slow else 0)
 
@@ -160,12 +166,12 @@ def batch_exceeds_poll_interval(client: Client) -> bool:
 
 
 def _full_batch_s(client: Client) -> float:
-    records = int(client.config.get("max.poll.records", ConsumerConfig.max_poll_records))
+    records = int(client.merged_config.get("max.poll.records", ConsumerConfig.max_poll_records))
     return client.work * (1 if client.library == "librdkafka" else records) / US_PER_SECOND
 
 
 def _poll_interval_s(client: Client) -> float:
-    return int(client.config.get("max.poll.interval.ms", ConsumerConfig.max_poll_interval_ms)) / 1000
+    return int(client.merged_config.get("max.poll.interval.ms", ConsumerConfig.max_poll_interval_ms)) / 1000
 
 
 def _commit_mode(client: Client) -> str:

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from functools import partial
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
+from fencepost.base.trace.events import RecordSent
 from fencepost.base.trace.waits import METADATA
-from fencepost.client.errors import BEFORE_APPEND, ClientError
 from fencepost.lab import Target
 from fencepost.lab.targets.producers import REJECTIONS
 from fencepost.scenario.errors import ScenarioError
@@ -18,6 +16,7 @@ from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 from fencepost.scenario.workloads.records import Outgoing, RecordSource
+from fencepost.scenario.workloads.send_log import SendLog
 
 _TICK_S = 0.002
 """At high rates, the records of one tick are sent together: a timer for each would cost more than the record."""
@@ -38,12 +37,11 @@ class ProducerWorkload(Workload):
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)
         self._records = RecordSource(name, client, seed)
-        self._pending: dict[str, RecordSent] = {}
+        self._log = SendLog(self, self._on_outcome)
         self._errors: dict[int, BaseException] = {}  # by partition, until a later record is delivered
         self._unserved: set[int] = set()  # the same, and also after a rejection
         self._untried: set[int] = set()
         self._last_sent_us: dict[int, int] = {}  # by partition
-        self._partitions = next((topic.partitions for topic in target.spec.topics if topic.name == client.topic), 1)
         self._unpaced_count = 0
         self.uses_current_acks = asyncio.Event()
         """Clear from a change of `acks` until the new producer's first send."""
@@ -78,9 +76,7 @@ class ProducerWorkload(Workload):
                     await asyncio.wait_for(producer.stop(), _REPLACE_TIMEOUT_S)
                 acks, producer = self.client.acks, self.new_producer(self.client)
                 continue
-            await producer.flush()
-            if self._pending:  # flush may return before the callbacks of the last outcomes have run
-                await asyncio.sleep(0)
+            await self._log.flush(producer)
             while self.should_run and self.problem:
                 is_cluster_healthy = self._recovery_deadline_us is not None
                 if not is_cluster_healthy:  # a probe could expire
@@ -144,7 +140,7 @@ class ProducerWorkload(Workload):
 
     async def _try_unserved(self, producer: Any) -> None:
         """Send one record to each partition that is untried or whose last one failed. Only a success ends an outage."""
-        busy = {sent.partition for sent in self._pending.values()}
+        busy = {sent.partition for sent in self._log.pending.values()}
         partitions = sorted((self._unserved - busy) | self._untried)
         self._untried.clear()
         for partition in partitions:
@@ -170,78 +166,40 @@ class ProducerWorkload(Workload):
 
     async def _send_next(self, producer: Any, partition: int | None = None, *, is_overdue: bool = False) -> bool:
         """Send a record, and return whether the producer has queued it."""
-        record: Outgoing | None = None
-        topic, called_us = self._records.topic, self.target.now_us()
-        is_probe = self.is_duration_over and not is_overdue  # the next call may block beyond the duration
-        begin = partial(self._begin, partition, is_probe=is_probe)
-        try:
-            self._partitions = len(await self.calls.watch(METADATA, producer.partitions_for(topic))) or self._partitions
-            record = begin(self.sticky_partition(producer) if partition is None else None)
-            if record.event.partition >= self._partitions:
-                raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-            future = await producer.send(record.event.topic, **record.arguments)
-        except self.library.error as error:  # no metadata, or no room in a batch: the record was never sent
-            blocked_us = 0 if record else self.target.now_us() - called_us
-            sent = (record or begin()).event
-            name, limits = error_name(error), self.limits_of(error)
-            self._complete(RecordFailed(sent.topic, sent.partition, sent.value, name, blocked_us, limits), error)
-            is_too_large = self.library.code_of(error) == ErrorCode.MESSAGE_TOO_LARGE
-            if is_too_large and self.client.size:  # a probe has the same size, so it would not leave the client either
-                self._unserved.discard(sent.partition)
-            return False
-        future.add_done_callback(partial(self._on_response, record.event))
-        return True
+        is_probe = self.is_duration_over and not is_overdue  # the send may block beyond the duration
 
-    def _begin(self, partition: int | None, sticky: int | None = None, *, is_probe: bool) -> Outgoing:
-        record = self._records.next(self._partitions, prefer=partition, sticky=sticky, is_probe=is_probe)
+        def next_record(has_metadata: bool) -> Outgoing:
+            sticky = self.sticky_partition(producer) if has_metadata and partition is None else None
+            return self._next_record(partition, sticky, is_probe=is_probe)
+
+        sent, error = await self._log.send(producer, next_record)
+        is_too_large = error is not None and self.library.code_of(error) == ErrorCode.MESSAGE_TOO_LARGE
+        if is_too_large and self.client.size:  # a probe has the same size, so it would not leave the client either
+            self._unserved.discard(sent.partition)
+        return error is None
+
+    def _next_record(self, partition: int | None, sticky: int | None, *, is_probe: bool) -> Outgoing:
+        record = self._records.next(self._log.partitions, prefer=partition, sticky=sticky, is_probe=is_probe)
         if partition not in (None, record.event.partition):
             # The partition count changed, so this partition gets no more records.
             self._errors.pop(partition or 0, None)
-        self._pending[record.event.value] = record.event
         self._last_sent_us[record.event.partition] = self.target.now_us()
-        self.emit(record.event)
         return record
 
-    def _on_response(self, sent: RecordSent, future: asyncio.Future[Any]) -> None:
-        record = (sent.topic, sent.partition, sent.value)
-        try:
-            metadata = future.result()
-        except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # every error is the record's outcome
-            kind = RecordFailed if self._is_never_stored(error) else RecordUnknown
-            self._complete(kind(*record, error_name(error), limits=self.limits_of(error)), error)
-        else:
-            self._complete(RecordAcknowledged(*record, -1 if metadata is None else metadata.offset), None)
-
-    def _is_never_stored(self, error: BaseException) -> bool:
-        """aiokafka does not tell how its earlier attempts ended."""
-        code = self.library.code_of(error)
-        if code in REJECTIONS:
-            return True
-        if isinstance(error, ClientError):
-            return error.is_never_stored
-        return code in BEFORE_APPEND and self.client.config.get("retries") == "0"
-
-    def _complete(
-        self, outcome: RecordAcknowledged | RecordFailed | RecordUnknown, error: BaseException | None
-    ) -> None:
-        if self._pending.pop(outcome.value, None) is None:
-            return
-        self.emit(outcome)
+    def _on_outcome(self, sent: RecordSent, error: BaseException | None) -> None:
         if error is None:
-            self._unserved.discard(outcome.partition)
+            self._unserved.discard(sent.partition)
         else:
-            self._unserved.add(outcome.partition)
+            self._unserved.add(sent.partition)
         if error is None or self.library.code_of(error) in REJECTIONS:  # a rejection shows that the client works
-            self._errors.pop(outcome.partition, None)
+            self._errors.pop(sent.partition, None)
         else:
-            self._errors[outcome.partition] = error
+            self._errors[sent.partition] = error
         self.problem = ""
         if self._errors:
             partition, cause = next(iter(self._errors.items()))
-            self.problem = f"cannot write to {outcome.topic}-{partition}: {error_name(cause)}"
+            self.problem = f"cannot write to {sent.topic}-{partition}: {error_name(cause)}"
 
     def abandon_pending(self, reason: str) -> None:
         """Report the records that were still in flight."""
-        for sent in self._pending.values():
-            self.emit(RecordUnknown(sent.topic, sent.partition, sent.value, reason))
-        self._pending.clear()
+        self._log.abandon(reason)

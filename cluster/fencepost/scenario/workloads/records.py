@@ -10,15 +10,12 @@ from typing import Any
 
 from msgspec import Struct
 
-from fencepost.base.own_clients import probe_name
+from fencepost.base.own_clients import POISON, probe_name
 from fencepost.base.trace.events import RecordSent
-from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.planning.keyed_records import NAME_HEADER
+from fencepost.scenario.language.keys.clients import Client, numbered_key
+from fencepost.scenario.language.planning.keyed_records import NAME_HEADER, key_text
 from fencepost.scenario.workloads.padding import padded
 from fencepost.scenario.workloads.value_formats import sample_order, serialize
-
-POISON = b"\xff\xfe malformed "
-"""The start of a value that consumers cannot deserialize."""
 
 _PAYLOAD_BYTES_MAX = 256
 
@@ -43,6 +40,14 @@ def outgoing(topic: str, partition: int, name: str, key: str, value: bytes | Non
         topic, partition, name, key, value is None, size=size, headers=headers, payload=payload, decoded=decoded
     )
     return Outgoing(event, arguments)
+
+
+def copy_of(record: Any, topic: str, partition: int, name: str) -> Outgoing:
+    """Return a copy of a consumed record, with its key and its size."""
+    start = name.encode()  # the rest is kept, so that the copy compresses like the original
+    is_tombstone = record.key is not None and record.value is None
+    value = None if is_tombstone else start + (record.value or b"")[len(start) :]
+    return outgoing(topic, partition, name, key_text(record.key), value)
 
 
 class RecordSource:
@@ -117,7 +122,7 @@ class RecordSource:
         if isinstance(keys, list):
             key = keys[index % len(keys)]
             return key, self._hash(key.encode())
-        return "" if keys is None else f"k{index:03d}", index
+        return "" if keys is None else numbered_key(index), index
 
     def _value(self, name: str, key: str, number: int) -> tuple[bytes | None, str]:
         client = self._client

@@ -12,7 +12,7 @@ from contextlib import suppress
 from random import Random
 
 from fencepost.base.ids import TopicPartition
-from fencepost.base.own_clients import PROBE
+from fencepost.base.own_clients import POISON, PROBE
 from fencepost.base.trace.events import ConsumerPlaced
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.units import US_PER_SECOND
@@ -30,7 +30,6 @@ from fencepost.scenario.workloads.consumers import OFFSET_TIMEOUT_S, POLL_MS
 from fencepost.scenario.workloads.group_consumers import RESTART_DELAY_S
 from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 from fencepost.scenario.workloads.libraries.java_consumer import connection_of
-from fencepost.scenario.workloads.records import POISON
 
 
 class ShareGroupConsumer(Workload):

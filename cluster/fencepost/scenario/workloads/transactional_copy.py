@@ -34,7 +34,7 @@ from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.consumers import partitions_to_read
 from fencepost.scenario.workloads.libraries import error_name
 from fencepost.scenario.workloads.libraries.java_consumer import connection_of
-from fencepost.scenario.workloads.records import Outgoing, outgoing
+from fencepost.scenario.workloads.records import Outgoing, copy_of
 from fencepost.scenario.workloads.transaction_log import TransactionLog
 
 ABORTS_EVERY = 7
@@ -69,7 +69,7 @@ class TransactionalCopy(Workload):
         self._settings = client.model_copy(
             update={"transactional_id": name, "group": client.group or name, "acks": "all", "config": config}
         )
-        self._log = TransactionLog(name, self.emit, partial(self.library.limits_of, target, self._settings))
+        self._log = TransactionLog(name, self.emit, partial(self.library.limits_of, target, self._settings.as_producer))
         self.problem = f"has not copied all of {client.topic}"
 
     @classmethod
@@ -159,7 +159,8 @@ class TransactionalCopy(Workload):
         await asyncio.gather(*self._log.deliveries)
         ends = {partition: polled[partition][-1].offset + 1 for partition in polled}
         await producer.send_offsets_to_transaction(ends, self._committer(consumer))
-        commit = self._log.attempt % (self.client.abort_every or ABORTS_EVERY) != 0
+        every = ABORTS_EVERY if self.client.abort_every is None else self.client.abort_every
+        commit = not every or self._log.attempt % every != 0
         await self._log.end(producer, commit=commit)
         return commit
 
@@ -183,9 +184,7 @@ class TransactionalCopy(Workload):
             identity = (original.partition, original.value)
             name = original.value + (f"@{original.offset}" if identity in seen else "") + self._log.suffix
             seen.add(identity)
-            start = name.encode()  # the rest is kept, so that the copy compresses like the original
-            value = None if original.tombstone else start + (record.value or b"")[len(start) :]
-            yield outgoing(self.client.to, original.partition, name, original.key, value)
+            yield copy_of(record, self.client.to, original.partition, name)
 
     async def _is_at_the_end(self, consumer: Any) -> bool:
         """Return whether the input is final and all read. A disconnected consumer is idle too, so ask the leaders."""

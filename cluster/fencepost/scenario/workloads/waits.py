@@ -13,8 +13,8 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.keys.client_configs import accepted_configs
-from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.library_configs import counterpart, spelling
+from fencepost.scenario.language.keys.clients import Client, split_prefix
+from fencepost.scenario.language.keys.library_configs import counterpart, spelling, value_in_effect
 
 BLOCKED_US = 250_000
 """A shorter wait is the ordinary setup of a connection."""
@@ -34,7 +34,7 @@ _Result = TypeVar("_Result")
 
 def started(name: str, client: Client) -> WorkloadStarted:
     """Describe a workload. A copier's default group is its name. It may abort between two commits."""
-    config, copier = client.config, name if client.transact else ""
+    config, copier = client.merged_config, name if client.transact else ""
     fetch_wait_ms = int(_stated(client, "fetch.max.wait.ms") or 500) if int(config.get("fetch.min.bytes", 1)) > 1 else 0
     linger_us = round(float(_stated(client, "linger.ms") or 0) * 1000)
     copy_us = 2 * (round(US_PER_SECOND / client.rate) + linger_us) if copier else 0
@@ -58,7 +58,7 @@ def started(name: str, client: Client) -> WorkloadStarted:
 
 def _stated(client: Client, java_name: str) -> str | None:
     name = counterpart(client.library, java_name)
-    return None if name is None else client.config.get(spelling(client, name))
+    return None if name is None else client.merged_config.get(split_prefix(spelling(client, name))[1])
 
 
 def _librdkafka_names(client: Client) -> dict[str, str]:
@@ -70,10 +70,21 @@ def _librdkafka_names(client: Client) -> dict[str, str]:
     return {java: settings.spelling(name) for java, name in names.items() if name and settings.text(name)}
 
 
+def _copy_configs(copier: Client) -> dict[str, object]:
+    """Return the settings that decide whether a copier loses or repeats a record."""
+    configs: dict[str, object] = {"on-poison": copier.on_poison}
+    if not copier.commits_automatically:
+        return configs | {"commit": copier.commit}
+    return configs | {name: value_in_effect(copier, name) for name in ("enable.auto.commit", "auto.commit.interval.ms")}
+
+
 def _timing_configs(client: Client) -> dict[str, object]:
-    stated: dict[str, object] = {name: value for name, value in client.config.items() if name in _TIMING_CONFIGS}
+    stated: dict[str, object] = {name: value for name, value in client.merged_config.items() if name in _TIMING_CONFIGS}
     if client.library == "librdkafka":
         stated = {name: client.librdkafka.text(name) for name in _librdkafka_names(client).values()}
+    stated |= {name: value for name, value in client.config.items() if split_prefix(name)[0]}
+    if client.is_plain_copier:
+        stated |= _copy_configs(client)
     if client.transaction:
         stated["transaction"] = f"{client.transaction / US_PER_SECOND:g}s"
     if client.library != "java":

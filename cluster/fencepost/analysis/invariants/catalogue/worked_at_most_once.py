@@ -11,9 +11,9 @@ from collections import Counter
 from collections.abc import Iterator
 
 from fencepost.analysis.clients import remedies
+from fencepost.analysis.clients.copy_names import original_name
 from fencepost.analysis.clients.cursor import ReadCursor
 from fencepost.analysis.clients.inconclusive import InconclusiveReason
-from fencepost.analysis.invariants.catalogue.copied_exactly_once import original_name
 from fencepost.analysis.invariants.client_invariant import ClientInvariant
 from fencepost.analysis.invariants.invariant import Violation
 from fencepost.analysis.invariants.subjects import DELIVERED_AT_MOST_ONCE
@@ -66,7 +66,7 @@ class WorkedAtMostOnce(ClientInvariant):
 def _repeated_copies(evidence: Evidence) -> Iterator[Violation]:
     """Yield a violation for each copy by which a group of copiers exceeds the number of stored originals."""
     workloads = select(evidence.trace, WorkloadStarted)
-    groups = {one.node: one.event.group for one in workloads if one.event.reads and one.event.writes}
+    groups = {one.node: one.event.group for one in workloads if one.event.reads and one.event.transactional_id}
     if not groups:
         return
     copies = {one.event.value: one for one in select(evidence.trace, RecordSent) if one.node in groups}

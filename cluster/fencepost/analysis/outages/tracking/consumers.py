@@ -356,11 +356,12 @@ class ConsumerOutages:
             self._on_copier_commit(traced, event)
 
     def _on_copier_commit(self, traced: Traced, event: groups.OffsetCommitted | groups.TxnOffsetResolved) -> None:
-        """Count a commit as the progress of the partition's owner, if the group is one of built-in copiers.
+        """Count a commit as the progress of the partition's owner, if the group is one of `transact` copiers.
 
         Apache Kafka's brokers write no trace, so there a polled offset stands for the end of a transaction.
         """
-        copiers = [name for name, one in self._workload_settings.items() if one.writes and one.group == event.group]
+        members = {name: one for name, one in self._workload_settings.items() if one.group == event.group}
+        copiers = [name for name, one in members.items() if one.transactional_id]
         if copiers:
             reader, key = self._workloads[copiers[0]], partition_key(event.topic, event.partition)
             owner = reader.positions[key].owner if key in reader.positions else ""

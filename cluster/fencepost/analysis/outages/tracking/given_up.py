@@ -1,7 +1,7 @@
 """Keeps the sends that a running producer gave up on. Their records are never acknowledged.
 
-A built-in producer never sends a record again, unless it copies in transactions. An application may, so its send counts
-only while no later one has the same content.
+A built-in producer never sends a record again, unless it is a copier that waits for its sends. An application may, so
+its send counts only while no later one has the same content.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ _CANCELLED = "CancelledError"
 
 
 class GivenUpSends:
-    """Those of one producer. `redoes_transactions`: it writes the records of an aborted transaction again."""
+    """Those of one producer. `copies_again`: it is a copier that repeats a batch if a send fails."""
 
     def __init__(self) -> None:
-        self.redoes_transactions = False
+        self.copies_again = False
         self._by_record: dict[object, Send] = {}
 
     def on_ended(self, send: Send, *, is_run_ending: bool) -> None:
@@ -42,7 +42,7 @@ class GivenUpSends:
         """Whether a send that failed was the last attempt at its record, as far as its producer shows."""
         if send.producer.source == "workload":
             has_exited = send.is_cut_off or send.error in CLIENT_EXITS
-            return not (has_exited or send.is_aborted_on_purpose or self.redoes_transactions)
+            return not (has_exited or send.is_aborted_on_purpose or self.copies_again)
         has_known_content = send.checksum >= 0
         may_redo_transaction = send.producer.hides_transaction_waits
         return has_known_content and send.error != _CANCELLED and not may_redo_transaction

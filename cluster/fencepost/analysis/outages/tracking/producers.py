@@ -545,7 +545,7 @@ class ProducerOutages:
             producer.shortest_outage_us, producer.topic = shortest_outage_us(event), event.writes
             producer.transaction_us = min(event.transaction_us, TRANSACTION_US_MAX)
             producer.may_use_acks_0 |= self._state.setting.client(name).acks == "0"
-            producer.given_up.redoes_transactions = bool(event.reads and event.transactional_id)
+            producer.given_up.copies_again = event.awaits_copies
             producer.unsent.set_load(event.rate, event.count, now_us)
 
     def _on_called(self, send: Send) -> None:

@@ -16,7 +16,7 @@ from fencepost.base.kafka_releases import RESET_BY_DURATION, SHARE_CONSUMERS, is
 from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig, assignor_names
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.lab.selectors import did_you_mean
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.clients import CONSUMER_PREFIX, PRODUCER_PREFIX, Client, split_prefix
 from fencepost.scenario.language.keys.librdkafka_configs import COUNTERPARTS, PROPERTIES, is_set_by_the_run, names_for
 
 ConfigTable = Mapping[str, tuple[str, type]]
@@ -123,7 +123,15 @@ def accepted_configs(client: Client, library: str) -> set[str]:
         accepted.add(DELIVERY_TIMEOUT)
     if client.transact is not None:
         accepted -= _FIXED_IN_A_COPY | _MEMBERSHIP if client.group is None else _FIXED_IN_A_COPY
+    if client.to is not None:
+        accepted |= {name for name in client.config if split_prefix(name)[1] in accepted}
     return accepted
+
+
+def prefixes_for(library: str, config: str) -> list[str]:
+    """Return the prefixes of the sides of a copier that have a config."""
+    sides = {PRODUCER_PREFIX: _PRODUCERS[library], CONSUMER_PREFIX: _CONSUMERS[library]}
+    return [prefix for prefix, names in sides.items() if config in names]
 
 
 def _newer_configs(client: Client) -> frozenset[str]:
@@ -135,9 +143,10 @@ def ignored_client_configs(clients: Mapping[str, Client], *, is_simulated: bool 
     """Yield a warning for each config that is accepted, but has no effect."""
     for name, client in clients.items():
         if client.library == "librdkafka":
-            yield from _ignored_by_librdkafka(name, client, is_simulated=is_simulated)
+            of_sides = (_ignored_by_librdkafka(name, side, is_simulated=is_simulated) for side in client.sides)
+            yield from dict.fromkeys(warning for warnings in of_sides for warning in warnings)
             continue
-        for config in sorted(_newer_configs(client).intersection(client.config)):
+        for config in sorted(_newer_configs(client).intersection(client.merged_config)):
             yield f"{config} of {name} is ignored: Kafka 4.4 added it, and the built-in clients lack it"
 
 
@@ -168,9 +177,10 @@ def _ignored_by_librdkafka(name: str, client: Client, *, is_simulated: bool) -> 
 def _is_ignored_by_model(client: Client, config: str) -> bool:
     definition = PROPERTIES[config]
     unused = _UNUSED_BY_MODEL_PRODUCER if client.writes else _UNUSED_BY_MODEL_CONSUMER
+    is_unused = client.to is None and definition.names[0] in unused
     if definition.support == "real-only":
         return config not in unmodeled_configs(client)
-    return definition.support == "ignored-by-model" or definition.names[0] in unused
+    return definition.support == "ignored-by-model" or is_unused
 
 
 def unmodeled_configs(client: Client) -> list[str]:
@@ -185,17 +195,30 @@ def check_client(client: Client, topics: Mapping[str, int]) -> None:
             raise ValueError(f"unknown topic {topic!r}{did_you_mean(topic, topics)}")
         if client.partition is not None and client.partition >= topics[topic]:
             raise ValueError(f"{topic} has {topics[topic]} partitions, counted from 0")
-    if client.to is not None and topics.get(client.to, 0) < topics[client.topic]:
+    if client.is_plain_copier and client.to not in topics:
+        raise ValueError(f"to: unknown topic {client.to!r}{did_you_mean(client.to or '', topics)}")
+    if client.transact is not None and topics.get(client.to or "", 0) < topics[client.topic]:
         raise ValueError(f"to/{client.to}: a copy needs a topic with at least as many partitions as {client.topic}")
+    _check_prefixes(client)
     _check_configs(client)
     if client.version is not None:
         _check_release(client, client.version)
 
 
+def _check_prefixes(client: Client) -> None:
+    for name in client.config:
+        prefix, config = split_prefix(name)
+        if prefix and client.to is None:
+            raise ValueError(f"config/{name}: only a copier has a producer and a consumer: write {config}")
+        owners = prefixes_for(client.library, config)
+        if prefix and owners and prefix not in owners:
+            raise ValueError(f"config/{name}: it is for a {owners[0].rstrip('.')}: write {owners[0]}{config}")
+
+
 def _check_release(client: Client, release: str) -> None:
     """Raise ValueError if a client uses something that the Java client of its release lacks."""
-    added_in = {f"config/{name}": since for name, since in CLIENT_ADDED_IN.items() if name in client.config}
-    if client.config.get("auto.offset.reset", "").startswith("by_duration"):
+    added_in = {f"config/{name}": since for name, since in CLIENT_ADDED_IN.items() if name in client.merged_config}
+    if client.merged_config.get("auto.offset.reset", "").startswith("by_duration"):
         added_in["config/auto.offset.reset: by_duration"] = RESET_BY_DURATION.since
     if client.share_group is not None:
         added_in["share-group"] = SHARE_CONSUMERS.since
@@ -205,18 +228,19 @@ def _check_release(client: Client, release: str) -> None:
 
 
 def _check_configs(client: Client) -> None:
-    for name, value in client.config.items():
+    for stated, value in client.config.items():
+        _, name = split_prefix(stated)
         if problem := _name_problem(client, name):
-            raise ValueError(f"config/{name}: {problem}")
+            raise ValueError(f"config/{stated}: {problem}")
         if problem := _value_problem(client, name, value):
-            raise ValueError(f"config/{name}: {value!r}: {problem}")
+            raise ValueError(f"config/{stated}: {value!r}: {problem}")
     if client.library == "librdkafka":
         _check_librdkafka_configs(client)
-    heartbeat = int(client.config.get("heartbeat.interval.ms", 3_000))
-    session = int(client.config.get("session.timeout.ms", _SESSION_TIMEOUT_MS[client.library]))
+    heartbeat = int(client.merged_config.get("heartbeat.interval.ms", 3_000))
+    session = int(client.merged_config.get("session.timeout.ms", _SESSION_TIMEOUT_MS[client.library]))
     if client.group is not None and heartbeat >= session:
         raise ValueError(f"config/heartbeat.interval.ms: {heartbeat} must be less than session.timeout.ms, {session}")
-    if client.produce is not None and client.is_idempotent and client.acks != "all":
+    if client.writes and client.transact is None and client.is_idempotent and client.acks != "all":
         raise ValueError(f"{'transactional-id' if client.is_transactional else 'enable.idempotence'} needs acks: all")
     if client.library == "java":
         _check_java_configs(client)
@@ -225,8 +249,8 @@ def _check_configs(client: Client) -> None:
 def _check_librdkafka_configs(client: Client) -> None:
     settings, own = client.librdkafka, accepted_configs(client, "librdkafka")
     problems = [
-        *(settings.conflicts("producer") if client.writes else ()),
-        *(settings.conflicts("consumer") if client.read_topics else ()),
+        *(client.as_producer.librdkafka.conflicts("producer") if client.writes else ()),
+        *(client.as_consumer.librdkafka.conflicts("consumer") if client.read_topics else ()),
         *(f"{name}: the built-in clients need its default" for name in settings.changed("default-only", own)),
     ]
     has_random_choice = (settings.text("partitioner") or "").endswith("_random")
@@ -240,11 +264,11 @@ def _check_java_configs(client: Client) -> None:
     """Build the configs as a run does, so that it cannot reject any that were accepted here."""
     try:
         if client.writes:
-            ProducerConfig.from_properties(client.producer_properties | _transactions_of_a_copy(client))
+            ProducerConfig.from_properties(client.as_producer.producer_properties | _transactions_of_a_copy(client))
         if client.share_group is not None:
             ShareConsumerConfig.from_properties(client.consumer_properties)
         elif client.read_topics:
-            ConsumerConfig.from_properties(client.consumer_properties)
+            ConsumerConfig.from_properties(client.as_consumer.consumer_properties)
     except ValueError as error:
         raise ValueError(f"config/{error}") from None
 
@@ -269,7 +293,7 @@ def _name_problem(client: Client, name: str) -> str:
         return f"not a config of this client{_who_accepts(client, name) or did_you_mean(name, sorted(accepted))}"
     if client.group is None and (name in _MEMBERSHIP or (name == "enable.auto.commit" and client.is_enabled(name))):
         return "needs a consumer group: add group: NAME"
-    is_classic = client.config.get("group.protocol", "classic").lower() == "classic"
+    is_classic = client.merged_config.get("group.protocol", "classic").lower() == "classic"
     if name in CLASSIC_ONLY and not is_classic:
         return "the broker sets this when group.protocol is consumer"
     return "needs group.protocol: consumer" if name == "group.remote.assignor" and is_classic else ""
@@ -286,7 +310,7 @@ def _unknown_to_librdkafka(name: str, accepted: set[str]) -> str:
 
 
 def _who_accepts(client: Client, name: str) -> str:
-    if role := role_problem(name, {"produce": client.produce, "consume": client.consume}):
+    if role := role_problem(name, {"produce": client.produce, "consume": client.consume, "to": client.to}):
         return f"; {role}"
     others = [library for library in _PRODUCERS if name in accepted_configs(client, library)]
     return f"; it needs library: {' or '.join(others)}" if others else ""
@@ -294,7 +318,7 @@ def _who_accepts(client: Client, name: str) -> str:
 
 def role_problem(name: str, client: Mapping[str, object]) -> str:
     """Say which role a config is for, if a client with some keys has only the other one. A copy has both."""
-    if client.get("consume") and name in _ANY_PRODUCER - _ANY_CONSUMER:
+    if client.get("consume") and not client.get("to") and name in _ANY_PRODUCER - _ANY_CONSUMER:
         return "it is for a producer"
     if client.get("produce") and name in _ANY_CONSUMER - _ANY_PRODUCER:
         return "it is for a consumer"

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
-from typing import Annotated, Literal
+from collections.abc import Callable, Collection, Mapping
+from typing import Annotated, Literal, TypeVar
 from zlib import crc32
 
 from pydantic import BeforeValidator, Field, model_validator
@@ -21,14 +21,31 @@ from fencepost.scenario.language.keys.cluster import KafkaVersion
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, OffsetUs, RecordSize, Share
 from fencepost.scenario.language.keys.librdkafka_configs import Settings
 
+_Text = TypeVar("_Text", bound=str | None)
+
 ValueFormat = Literal["text", "json", "avro", "protobuf"]
 
 INSTANCES_MAX = 500
 INSTANCE_ID = "group.instance.id"
 MAX_RATE = "max"
-_COPIER_DEFAULTS = {"auto.offset.reset": "earliest"}
+PRODUCER_PREFIX, CONSUMER_PREFIX = "producer.", "consumer."
+_TRANSACT_DEFAULTS = {"auto.offset.reset": "earliest"}
 DEFAULT_COMPRESSION_RATIO = 5.0
 """About what gzip and zstd achieve on a batch of JSON records."""
+
+
+def split_prefix(config: str) -> tuple[str, str]:
+    """Return the prefix that gives a config to one side of a copier, or an empty string, and the config's own name."""
+    prefix = next((prefix for prefix in (PRODUCER_PREFIX, CONSUMER_PREFIX) if config.startswith(prefix)), "")
+    return prefix, config.removeprefix(prefix)
+
+
+def with_numbered_id(config: Mapping[str, _Text], number: int) -> dict[str, _Text | str]:
+    """Return the configs of one instance, whose static membership needs an ID of its own."""
+    ids = {
+        name: f"{value}-{number}" for name, value in config.items() if value and split_prefix(name)[1] == INSTANCE_ID
+    }
+    return {**config, **ids}
 
 
 def _rate(given: object) -> float:
@@ -77,7 +94,7 @@ def _rack(given: object) -> object:
 
 
 class Client(Strict):
-    """A workload that produces to a topic, consumes some, or copies one `to` another in transactions."""
+    """A workload that produces to a topic, consumes some, or copies them `to` another."""
 
     produce: str | None = None
     consume: str | list[str] | None = None
@@ -117,7 +134,7 @@ class Client(Strict):
     poison: list[Annotated[int, Field(ge=0)]] = Field(default_factory=list, description="Record numbers, from 0.")
     transactional_id: str | None = None
     transaction: DurationUs | None = Field(default=None, description="How long each transaction stays open.")
-    abort_every: int | None = Field(default=None, ge=1, description="Abort every Nth transaction.")
+    abort_every: int | None = Field(default=None, ge=0, description="Abort every Nth transaction, or none with 0.")
 
     group: str | None = None
     work: DurationUs = Field(default=0, description="Processing time per record.")
@@ -143,8 +160,12 @@ class Client(Strict):
     def _keys_match_role(self) -> Client:
         if sum(job is not None for job in (self.produce, self.consume, self.transact)) != 1:
             raise ValueError("a client has one job: produce, consume, transact or run")
-        if (self.transact is None) != (self.to is None):
+        if self.transact is not None and self.to is None:
             raise ValueError("transact: TOPIC and to: TOPIC must be used together")
+        if self.produce is not None:
+            self._reject("a copier: consume: TOPIC, or transact: TOPIC", "to")
+        if self.is_plain_copier:
+            self._check_plain_copier()
         if self.consume is None or self.share_group is None:
             self._reject("a consumer in a share group: consume: TOPIC, share-group: NAME", "share_group release reject")
         if self.consume is None or (self.group is None and self.share_group is None):
@@ -163,6 +184,15 @@ class Client(Strict):
         if not self.is_transactional:
             self._reject("a client with transactions", "abort_every")
         return self
+
+    def _check_plain_copier(self) -> None:
+        if self.library == "aiokafka":
+            raise ValueError("a copier without transactions needs library: java, the default of lab: v2, or librdkafka")
+        if self.share_group is not None:
+            raise ValueError("a copier is a member of a consumer group: write group in place of share-group")
+        if self.to in self.read_topics:
+            raise ValueError(f"it would copy its own copies forever: write another topic than {self.to} after to")
+        self._reject("a producer or a transact copier: this one copies each record when it gets it", "rate")
 
     @model_validator(mode="after")
     def _keys_agree(self) -> Client:
@@ -256,16 +286,61 @@ class Client(Strict):
     def instance(self, number: int, slot: int = 0) -> Client:
         """Return one of the instances as an ordinary client. One beyond the stated number waits for a step."""
         assert self.instances is not None
-        changes: dict[str, object] = {"instances": None}
+        changes: dict[str, object] = {"instances": None, "config": with_numbered_id(self.config, number)}
         if self.racks:
             changes["rack"] = self.racks[slot % len(self.racks)]
-        if stated := self.config.get(INSTANCE_ID):
-            changes["config"] = self.config | {INSTANCE_ID: f"{stated}-{number}"}
         if self.transactional_id is not None:
             changes["transactional_id"] = f"{self.transactional_id}-{number}"
         if number > self.instances:
             changes |= {"joins_later": True, "starts": 0}
         return self.model_copy(update=changes)
+
+    @property
+    def as_producer(self) -> Client:
+        """The client with only the configs that its producer gets, each under its own name."""
+        return self.side(PRODUCER_PREFIX)
+
+    @property
+    def as_consumer(self) -> Client:
+        """The same for its consumer."""
+        return self.side(CONSUMER_PREFIX)
+
+    @property
+    def sides(self) -> tuple[Client, ...]:
+        """A copier `as_producer` and `as_consumer`, or any other client alone."""
+        return (self,) if self.to is None else (self.as_producer, self.as_consumer)
+
+    @property
+    def merged_config(self) -> dict[str, str]:
+        """The configs without their prefixes. Use it for those that only producers, or only consumers, have."""
+        return self._config_with(PRODUCER_PREFIX, CONSUMER_PREFIX)
+
+    def stated_name(self, config: str) -> str:
+        """Return a config's name with the prefix under which the client states it, if it does."""
+        names = (prefix + config for prefix in (CONSUMER_PREFIX, PRODUCER_PREFIX))
+        return next((name for name in names if name in self.config), config)
+
+    def side(self, prefix: str) -> Client:
+        """Return the client with the configs that have a prefix or none, each under its own name."""
+        config = self._config_with(prefix)
+        return self if config == self.config else self.model_copy(update={"config": config})
+
+    def _config_with(self, *prefixes: str) -> dict[str, str]:
+        """Return the configs without a prefix, overridden by those with one of some prefixes."""
+        if self.to is None:
+            return self.config
+        split = [(*split_prefix(name), value) for name, value in self.config.items()]
+        return {name: value for wanted in ("", *prefixes) for prefix, name, value in split if prefix == wanted}
+
+    @property
+    def is_plain_copier(self) -> bool:
+        """Whether it copies without transactions."""
+        return self.consume is not None and self.to is not None
+
+    @property
+    def commits_after_sends(self) -> bool:
+        """Whether it is a copier that commits a batch only when every copy is acknowledged."""
+        return self.is_plain_copier and self.commit == "after" and not self.commits_automatically
 
     @property
     def restarts_after_crash(self) -> bool:
@@ -311,16 +386,22 @@ class Client(Strict):
     @property
     def is_idempotent(self) -> bool:
         """Whether brokers discard the client's retried batches."""
-        if self.library == "java" and self.produce is not None and "enable.idempotence" not in self.java_config:
-            return self.is_transactional or (self.acks == "all" and int(self.config.get("retries", 1)) != 0)
+        if self.library == "java" and self.writes is not None and "enable.idempotence" not in self.java_config:
+            return self.is_transactional or (self.acks == "all" and int(self.merged_config.get("retries", 1)) != 0)
         return self.is_transactional or self.is_enabled("enable.idempotence")
 
     @property
     def librdkafka(self) -> Settings:
         """The configs, if `library` is librdkafka."""
         if self.transact is None:
-            return Settings(self.config, self.is_transactional)
-        return Settings(_COPIER_DEFAULTS | self.config, is_transactional=True)
+            return Settings(self.merged_config, self.is_transactional)
+        return Settings(_TRANSACT_DEFAULTS | self.merged_config, is_transactional=True)
+
+    def first_keys(self, count: int) -> list[str]:
+        """Return up to a number of a producer's keys."""
+        if isinstance(self.keys, list):
+            return self.keys[:count]
+        return [numbered_key(index) for index in range(min(self.keys or 0, count))]
 
     @property
     def key_hash(self) -> Callable[[bytes], int]:
@@ -332,12 +413,12 @@ class Client(Strict):
     def java_config(self) -> dict[str, str]:
         """The stated configs, and the defaults in which the client's release differs from the newest."""
         if self.version is None:
-            return self.config
+            return self.merged_config
         defaults = client_defaults(self.version)
-        in_flight = int(self.config.get("max.in.flight.requests.per.connection", 1))
+        in_flight = int(self.merged_config.get("max.in.flight.requests.per.connection", 1))
         if in_flight > IDEMPOTENT_IN_FLIGHT_MAX and not IN_FLIGHT_LIMIT_IS_AN_ERROR.applies_to(self.version):
             defaults["enable.idempotence"] = "false"
-        return defaults | self.config
+        return defaults | self.merged_config
 
     @property
     def producer_properties(self) -> dict[str, str]:
@@ -366,14 +447,14 @@ class Client(Strict):
     @property
     def commits_automatically(self) -> bool:
         """Whether `enable.auto.commit` is in effect. Except with aiokafka, it is unless the `commit` key is given."""
-        if "enable.auto.commit" in self.config or self.library == "aiokafka":
+        if "enable.auto.commit" in self.merged_config or self.library == "aiokafka":
             return self.is_enabled("enable.auto.commit")
         return self.consume is not None and self.group is not None and "commit" not in self.model_fields_set
 
     @property
     def stores_after_work(self) -> bool:
         """Whether the application marks each record for librdkafka's automatic commit when it has processed it."""
-        return "enable.auto.offset.store" in self.config and not self.is_enabled("enable.auto.offset.store")
+        return "enable.auto.offset.store" in self.merged_config and not self.is_enabled("enable.auto.offset.store")
 
     @property
     def commits_before_work(self) -> bool:
@@ -391,12 +472,12 @@ class Client(Strict):
         if self.library == "librdkafka":
             return self.librdkafka.offset_reset
         is_java_default = self.library == "java" and self.transact is None
-        return self.config.get("auto.offset.reset", "latest" if is_java_default else "earliest")
+        return self.merged_config.get("auto.offset.reset", "latest" if is_java_default else "earliest")
 
     @property
     def has_member_epochs(self) -> bool:
         """Whether the client is a member of a KIP-848 group or a share group."""
-        return self.share_group is not None or self.config.get("group.protocol", "").lower() == "consumer"
+        return self.share_group is not None or self.merged_config.get("group.protocol", "").lower() == "consumer"
 
     @property
     def commits_offsets(self) -> bool:
@@ -412,13 +493,28 @@ class Client(Strict):
     def isolation(self) -> str:
         """The effective `isolation.level`."""
         reads_committed = self.transact is not None or (self.library == "librdkafka" and self.consume is not None)
-        return self.config.get("isolation.level", "read_committed" if reads_committed else "read_uncommitted").lower()
+        default = "read_committed" if reads_committed else "read_uncommitted"
+        return self.merged_config.get("isolation.level", default).lower()
 
     def is_enabled(self, config: str) -> bool:
         """Return whether a boolean config is set to true."""
         if self.library == "librdkafka":
-            return config in self.config and self.librdkafka.flag(config)
-        return self.config.get(config, "").lower() == "true"
+            return config in self.merged_config and self.librdkafka.flag(config)
+        return self.merged_config.get(config, "").lower() == "true"
+
+
+def numbered_key(index: int) -> str:
+    """Return one of the keys of a producer that states only how many it has."""
+    return f"k{index:03d}"
+
+
+def source_topics(clients: Collection[Client], reader: Client) -> list[str]:
+    """Return the topics that a client reads, and those that are copied to them."""
+    topics = list(reader.read_topics)
+    for topic in topics:  # the list grows
+        copiers = (client for client in clients if client.to == topic)
+        topics += (source for client in copiers for source in client.read_topics if source not in topics)
+    return topics
 
 
 def running_members(clients: Mapping[str, Client]) -> set[str]:

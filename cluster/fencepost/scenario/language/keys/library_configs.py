@@ -8,8 +8,8 @@ from functools import cache
 from fencepost.base.config.client_configs import BOOLEANS, NUMBERS, WORDS, WORDS_IN_ANY_CASE
 from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
-from fencepost.scenario.language.keys.client_configs import accepted_configs, unmodeled_configs
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.client_configs import accepted_configs, prefixes_for, unmodeled_configs
+from fencepost.scenario.language.keys.clients import Client, split_prefix
 from fencepost.scenario.language.keys.librdkafka_configs import COUNTERPARTS, PROPERTIES, RELEASE
 
 _JAVA_KINDS = (ProducerConfig, ConsumerConfig, ShareConsumerConfig)
@@ -34,6 +34,7 @@ class Definition:
 @cache
 def definition(library: str, name: str) -> Definition | None:
     """Return a library's config by its name or an alias, or None if the built-in clients lack it."""
+    _, name = split_prefix(name)
     if library == "librdkafka":
         if (own := PROPERTIES.get(name)) is None:
             return None
@@ -59,12 +60,19 @@ def counterpart(library: str, java_name: str) -> str | None:
 
 
 def spelling(client: Client, name: str) -> str:
-    """Return the alias under which a client states a config of its library, or else the usual name."""
-    return client.librdkafka.spelling(name) if client.library == "librdkafka" and name in PROPERTIES else name
+    """Return the name under which a client states a config of its library, or else the usual name.
+
+    A config that both sides of a copier have is one setting without a prefix, and another with each prefix.
+    """
+    alias = client.librdkafka.spelling(name) if client.library == "librdkafka" and name in PROPERTIES else name
+    is_of_one_side = len(prefixes_for(client.library, alias)) == 1
+    return client.stated_name(alias) if is_of_one_side else alias
 
 
 def value_in_effect(client: Client, name: str) -> str | None:
     """Return the stated value of a config of the client's library, or else its default if that is known."""
+    prefix, name = split_prefix(name)
+    client = client.side(prefix) if prefix else client
     if name == "enable.auto.commit":
         return _text(client.commits_automatically)
     if name == "enable.idempotence":

@@ -44,7 +44,7 @@ class ClientSettings(Strict):
         if self.commit is not None:
             is_automatic = self.commit == "auto"
             changes["commit"] = "after" if is_automatic else self.commit
-            changes["config"] = {**client.config, "enable.auto.commit": str(is_automatic).lower()}
+            changes["config"] = {**client.config, client.stated_name("enable.auto.commit"): str(is_automatic).lower()}
         return client.model_copy(update=changes)
 
     def check_for(self, name: str, client: Client, topics: Mapping[str, int]) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pydantic import Field
 
 from fencepost.lab.strict_models import ConfigText
-from fencepost.scenario.language.keys.clients import INSTANCE_ID, Client
+from fencepost.scenario.language.keys.clients import Client, with_numbered_id
 from fencepost.scenario.language.keys.cluster import KafkaVersion
 from fencepost.scenario.language.keys.reconfiguration import ClientSettings
 
@@ -32,6 +32,4 @@ class RestartSettings(ClientSettings):
 
     def for_instance(self, number: int) -> RestartSettings:
         """Return the settings of one instance, whose static membership needs an ID of its own."""
-        if (stated := self.config.get(INSTANCE_ID)) is None:
-            return self
-        return self.model_copy(update={"config": self.config | {INSTANCE_ID: f"{stated}-{number}"}})
+        return self.model_copy(update={"config": with_numbered_id(self.config, number)})

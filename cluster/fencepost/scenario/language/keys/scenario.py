@@ -120,6 +120,13 @@ class Found(Strict):
     trace_hash: str = ""
 
 
+def _with_defaults(name: str, client: dict[str, Any], library: str) -> dict[str, Any]:
+    """Add a workload's library. A copier without transactions is always in a group, by default that of its name."""
+    is_plain_copier = client.get("consume") is not None and client.get("to") is not None
+    lacks_group = is_plain_copier and client.get("group") is None
+    return {"library": library, **client, **({"group": name} if lacks_group else {})}
+
+
 class Scenario(Strict):
     """One cluster, some clients, one fault schedule and the checks."""
 
@@ -186,12 +193,14 @@ class Scenario(Strict):
 
     @model_validator(mode="before")
     @classmethod
-    def _default_library(cls, given: Any) -> Any:
+    def _with_client_defaults(cls, given: Any) -> Any:
         if not isinstance(given, dict) or not isinstance(given.get("clients"), dict):
             return given
         library = default_library(given)
         clients = {
-            name: {"library": library, **client} if isinstance(client, dict) and not is_program(client) else client
+            name: _with_defaults(name, client, library)
+            if isinstance(client, dict) and not is_program(client)
+            else client
             for name, client in given["clients"].items()
         }
         return {**given, "clients": clients}

@@ -81,8 +81,8 @@ class Loads:
     def _may_fall_behind(self, member: Client) -> bool:
         if not member.work:
             return False
-        records = int(member.config.get("max.poll.records", ConsumerConfig.max_poll_records))
-        interval_us = int(member.config.get("max.poll.interval.ms", ConsumerConfig.max_poll_interval_ms)) * 1000
+        records = int(member.merged_config.get("max.poll.records", ConsumerConfig.max_poll_records))
+        interval_us = int(member.merged_config.get("max.poll.interval.ms", ConsumerConfig.max_poll_interval_ms)) * 1000
         rate = sum(client.rate for client in self._clients if client.writes in member.read_topics)
         peers = sum(
             (client.group, client.share_group) == (member.group, member.share_group) for client in self._clients
@@ -97,7 +97,7 @@ class Loads:
                 return client.librdkafka.number("socket.timeout.ms")
             return int(client.config.get("request.timeout.ms", ProducerConfig.request_timeout_ms))
 
-        return max(map(timeout_ms, self._clients), default=0) * 1000
+        return max((timeout_ms(side) for client in self._clients for side in client.sides), default=0) * 1000
 
     def _session_us(self) -> int:
         def session_ms(member: Client) -> int:
@@ -105,6 +105,6 @@ class Loads:
                 return self._configs.integer("group.share.session.timeout.ms")
             if member.has_member_epochs:
                 return self._configs.integer("group.consumer.session.timeout.ms")
-            return int(member.config.get("session.timeout.ms", ConsumerConfig.session_timeout_ms))
+            return int(member.merged_config.get("session.timeout.ms", ConsumerConfig.session_timeout_ms))
 
         return max((session_ms(client) for client in self._clients if client.restarts_after_crash), default=0) * 1000

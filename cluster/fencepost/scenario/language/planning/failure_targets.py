@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.clients import Client, source_topics
 from fencepost.scenario.language.planning.failure_own_steps import changes_brokers, downed_nodes
 from fencepost.scenario.language.planning.plan import Plan
+
+_KEYS_MAX = 1000
 
 
 class Target(NamedTuple):
@@ -48,9 +50,19 @@ def written_partitions(plan: Plan, client: Client) -> list[int]:
     count = 1 if topic is None else topic.partitions
     if client.partition is not None:
         return [client.partition]
-    if isinstance(client.keys, list):
-        return sorted({client.key_hash(key.encode()) % count for key in client.keys})
-    return list(range(min(client.keys or count, count)))
+    keys = _copied_keys(plan, client) if client.is_plain_copier else client.keys
+    if isinstance(keys, list):
+        return sorted({client.key_hash(key.encode()) % count for key in keys})
+    return list(range(min(keys or count, count)))
+
+
+def _copied_keys(plan: Plan, copier: Client) -> list[str] | None:
+    """Return the keys that reach a copier, or None if some of its records have none."""
+    topics = source_topics(plan.stated_clients.values(), copier)
+    producers = [client for client in plan.stated_clients.values() if client.produce in topics]
+    if not producers or any(client.keys is None for client in producers):
+        return None
+    return [key for client in producers for key in client.first_keys(_KEYS_MAX)]
 
 
 def _used_partitions(plan: Plan, topic: str) -> list[set[int]]:

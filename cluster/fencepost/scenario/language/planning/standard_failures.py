@@ -37,6 +37,7 @@ _JITTER_US = 3 * US_PER_SECOND
 """The longest of the usual heartbeat intervals, so that a failure can come at any phase of one."""
 _FIRST_COMMIT_US = 5 * US_PER_SECOND
 _KUBERNETES_SHARE = 0.25
+_ALL_LINKS = "brokers -> brokers"
 
 Step = dict[str, Any]
 
@@ -52,6 +53,8 @@ class FailureCase:
     """Whether the followers lag before the failure. Such a case has no checks on waits."""
     notes: tuple[str, ...] = ()
     """What the case assumes, for the result."""
+    is_spare: bool = False
+    """Whether followers lag behind writers that all have acks=all."""
 
     @property
     def variant(self) -> Document:
@@ -66,7 +69,7 @@ class StandardFailures:
     cases: Sequence[FailureCase] = ()
     left_out: Mapping[StandardKind, str] = field(default_factory=dict)
     spare_cases: Sequence[FailureCase] = ()
-    """The cases with lagging followers, if every producer has acks=all. They serve to compare other values."""
+    """The cases with lagging followers whose writers have acks=all. They serve to compare other values."""
     is_all: bool = False
 
 
@@ -83,6 +86,9 @@ class _Failure:
     changes: Document = field(default_factory=dict)
     lags: bool = False
     note: str = ""
+    copier: str = ""
+    """The copier whose output alone lags, on the link `stalled`."""
+    stalled: str = _ALL_LINKS
 
 
 def time_text(time_us: int) -> str:
@@ -91,10 +97,10 @@ def time_text(time_us: int) -> str:
     return f"{time_us // size}{unit}"
 
 
-def lag_step(crash_us: int, lag_us: int = LAG_US) -> Step:
+def lag_step(crash_us: int, lag_us: int = LAG_US, link: str = _ALL_LINKS) -> Step:
     """Return the step that stalls replication until just after a crash."""
     times = {"at": time_text(crash_us - lag_us), "for": time_text(lag_us + 100_000)}
-    return {"id": "followers-lag", "hold": "brokers -> brokers", "apis": ["Fetch"], **times}
+    return {"id": "followers-lag", "hold": link, "apis": ["Fetch"], **times}
 
 
 def roll_options(down_us: int) -> Step:
@@ -132,7 +138,7 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
             cases += generator.cases(kind)
     if wanted.kinds is not None and left_out:
         raise ScenarioError([f"failures: {kind} does not apply: {reason}" for kind, reason in left_out.items()])
-    spare = [] if generator.has_weak_acks else [case for case in cases if case.lags]
+    spare = [case for case in cases if case.is_spare]
     return StandardFailures([case for case in cases if case not in spare], left_out, spare, wanted.kinds is None)
 
 
@@ -196,18 +202,39 @@ class _Generator:
         if kind in ("broker-crash", "zone-crash") and self._replicating_producers():
             lagging = (failure for failure in failures if self._hits_brokers(kind, failure))
             failures += [replace(failure, target=f"{failure.target}-lagging", lags=True) for failure in lagging]
+        for name, client in self._plan.stated_clients.items():
+            if client.is_plain_copier and self._is_replicated(client.to):
+                failures += self._with_lagging_output(kind, name, client)
         return [self._case(kind, failure) for failure in failures]
 
-    @property
-    def has_weak_acks(self) -> bool:
-        """Whether a record can count as acknowledged before a follower has it."""
-        return any(client.acks != "all" for client in self._replicating_producers())
+    def _with_lagging_output(self, kind: StandardKind, name: str, copier: Client) -> Iterator[_Failure]:
+        """Yield the crashes of the leaders of a copier's output, whose followers lag.
+
+        The responses are held, because a fetch that is already waiting would replicate the next batch.
+        """
+        if kind == "broker-crash":
+            partition = f"{copier.to}-{targets.written_partitions(self._plan, copier)[0]}"
+            load_us = self._loads.of_nodes(is_silent=False, has_controller=self._plan.cluster.combined)
+            link, crash = f"leader({partition}) -> followers({partition})", {"kill": f"leader({partition})"}
+            yield _Failure(f"{name}-lagging", crash, load_us, lags=True, copier=name, stalled=link)
+        elif kind == "zone-crash":
+            for failure in self._failures(kind):
+                racks = self._plan.cluster.racks
+                if brokers := [one for one in targets.first_brokers(self._plan) if racks.get(one) == failure.target]:
+                    target, link = f"{failure.target}-{name}-lagging", f"{', '.join(brokers)} -> brokers"
+                    yield replace(failure, target=target, lags=True, copier=name, stalled=link)
+
+    def _has_weak_acks(self, failure: _Failure) -> bool:
+        """Whether a record can count as acknowledged before a lagging follower has it."""
+        writers = [self._plan.stated_clients[failure.copier]] if failure.copier else self._replicating_producers()
+        return any(client.acks != "all" for client in writers)
 
     def _replicating_producers(self) -> list[Client]:
-        replicated = {
-            name for name, topic in self._plan.scenario.cluster.topics.items() if topic.replication_factor > 1
-        }
-        return [client for client in self._clients.values() if client.produce in replicated]
+        return [client for client in self._clients.values() if self._is_replicated(client.produce)]
+
+    def _is_replicated(self, topic: str | None) -> bool:
+        topics = self._plan.scenario.cluster.topics
+        return topic in topics and topics[topic].replication_factor > 1
 
     def _hits_brokers(self, kind: StandardKind, failure: _Failure) -> bool:
         racks = {broker.rack for broker in self._plan.cluster.brokers if not broker.joins_later}
@@ -282,10 +309,12 @@ class _Generator:
 
     def _case(self, kind: StandardKind, failure: _Failure) -> FailureCase:
         at_us = max(self._at_us, self._lag_us + US_PER_SECOND) if failure.lags else self._at_us
+        if failure.copier:  # it must have joined and committed before its input is held back
+            at_us = self._at_us + 2 * self._lag_us
         steps = [{"id": FAILURE_STEP, "at": time_text(at_us), **failure.action}, *failure.further_steps]
         if failure.lags:  # the crash follows this step, so that a seed moves both
             steps[0] = {"id": FAILURE_STEP, "after": f"followers-lag + {time_text(self._lag_us)}", **failure.action}
-            steps.insert(0, lag_step(at_us, self._lag_us))
+            steps[:0] = self._lag_steps(failure, at_us)
         sparse = self._loads.sparse_producers()
         steps += (_first_records(name, records, steps[0]["id"]) for name, records in sparse.items())
         end_us = at_us + max(failure.load_us, failure.lasts_us + self._loads.round_us)
@@ -307,7 +336,22 @@ class _Generator:
         notes = [failure.note]
         if sparse:
             notes.append(f"So that no failure falls between two records, {listed(list(sparse))} sent some as it began.")
-        return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)))
+        is_spare = failure.lags and not self._has_weak_acks(failure)
+        return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare)
+
+    def _lag_steps(self, failure: _Failure, crash_us: int) -> list[Step]:
+        """Return the steps before a crash with lagging followers.
+
+        A copier's input may have the same leader as its output, and then stalls too. So some input is held back first,
+        and reaches the copier during the stall.
+        """
+        lag = lag_step(crash_us, self._lag_us, failure.stalled)
+        if not failure.copier:
+            return [lag]
+        times = {"at": time_text(crash_us - 2 * self._lag_us), "for": time_text(self._lag_us + 100_000)}
+        input_waits = {"id": "input-waits", "hold": f"{failure.copier} -> brokers", "apis": ["Fetch"], **times}
+        del lag["at"]
+        return [input_waits, lag | {"after": f"input-waits + {time_text(self._lag_us)}"}]
 
     def _require_windows(self, case: str, first_us: int, last_us: int) -> None:
         """A check that ends before a failure, or begins after it, would pass without having seen it."""

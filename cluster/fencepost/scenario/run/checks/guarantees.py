@@ -138,7 +138,7 @@ def _client(name: str, plan: Plan) -> ClientSetting:
         idempotence=client.is_idempotent,
         transactional=client.is_transactional,
         isolation=client.isolation,
-        group=(client.group or "") if client.consume else "",  # a copier does not report the records that it reads
+        group=(client.group or "") if client.consume else "",  # `transact` does not report the records it reads
         commit="before" if client.commits_before_work or _commits_poison(client, plan) else "after",
         offset_reset=client.offset_reset,
         stores_offsets_early=client.library == "librdkafka" and _commits_polled_records(client),

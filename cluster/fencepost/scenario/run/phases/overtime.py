@@ -219,7 +219,7 @@ def longest_timeout_s(plan: Plan, clients: Iterable[Client]) -> float:
     configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
     # A leader looks for lagging followers twice per replica.lag.time.max.ms.
     timeouts_ms = [configs.integer("broker.session.timeout.ms"), 1.5 * configs.integer("replica.lag.time.max.ms")]
-    for client in clients:
+    for client in (side for whole in clients for side in whole.sides):
         own_ms = {"request.timeout.ms": ProducerConfig.request_timeout_ms}
         if client.library == "librdkafka":
             own_ms = _librdkafka_timeouts_ms(client)
@@ -253,7 +253,7 @@ def _librdkafka_timeouts_ms(client: Client) -> dict[str, int]:
 def _reader_timeout_s(clients: Iterable[Client]) -> float:
     """Return how long a reader can keep stale metadata, or wait for a rebalance."""
     timeouts_ms = [0]
-    for client in clients:
+    for client in (whole.as_consumer for whole in clients):
         if client.reads:
             refresh = counterpart(client.library, "metadata.max.age.ms") or ""
             timeouts_ms.append(int(client.config.get(refresh, ConsumerConfig.metadata_max_age_ms)))

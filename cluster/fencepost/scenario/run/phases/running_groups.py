@@ -53,7 +53,7 @@ def _has_formed(view: ClusterView, name: str, members: Sequence[Workload], *, se
     owners = Counter(key for owned in assignments.values() for key in owned)
     if owners != Counter(key for key in view.partitions if key.topic in topics):
         return False
-    uses_epochs = any(member.client.config.get("group.protocol", "").lower() == "consumer" for member in members)
+    uses_epochs = any(member.client.merged_config.get("group.protocol", "").lower() == "consumer" for member in members)
     if uses_epochs and not sees_inside:  # polling does not show such a group's state
         sizes = [len(owned) for owned in assignments.values()]
         has_partitions_to_hand_over = min(sizes) == 0 and max(sizes) > 1

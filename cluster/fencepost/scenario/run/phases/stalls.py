@@ -74,6 +74,6 @@ def intended_cause(stall: Stall, client: Client, locked_out: Collection[str], lo
     if client.group and batch_exceeds_poll_interval(client) and stall.has_consumed:
         return "its work on a full batch exceeds max.poll.interval.ms"
     is_out_of_sequence = any(failure.error == ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER.name for failure in stall.errors)
-    if client.produce in lost_from and client.library != "java" and is_out_of_sequence:
+    if client.writes in lost_from and client.library != "java" and is_out_of_sequence:
         return f"the cluster lost acknowledged records, and {client.library} does not reset its sequence numbers"
     return ""

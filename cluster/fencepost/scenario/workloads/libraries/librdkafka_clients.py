@@ -66,9 +66,9 @@ def check_support(target: Target, name: str, client: Client) -> None:
 
     try:  # these clients have no address, so they connect to nothing
         if client.writes:
-            confluent_kafka.Producer(_producer_config(client))
+            confluent_kafka.Producer(_producer_config(client.as_producer))
         if client.read_topics:
-            confluent_kafka.Consumer(_consumer_config(name, client)).close()
+            confluent_kafka.Consumer(_consumer_config(name, client.as_consumer)).close()
     except confluent_kafka.KafkaException as error:
         raise LabError(f"{name}: librdkafka: {error.args[0].str()}", "Correct the client's config.", USAGE) from None
 

@@ -142,7 +142,7 @@ class ModelProducer:
     def __init__(self, target: Target, name: str, client: Client) -> None:
         security = client_security(target, name, "SCRAM-SHA-256")
         self._producer = producer = Producer(producer_config(name, client), bootstrap_of(target), security)
-        self._topic = client.topic
+        self._topic = client.writes or ""
         self.flush, self.stop = producer.flush, producer.close
 
     async def send(self, topic: str, **record: Any) -> asyncio.Future[RecordMetadata]:
