@@ -5,6 +5,7 @@ from zlib import crc32
 
 import pytest
 
+from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordFailed, RecordSent, RecordUnknown
 from fencepost.base.trace.groups import LeaveDecided
 from fencepost.base.trace.waits import ConnectionFailed, WorkloadFailed
@@ -94,6 +95,45 @@ def test_records_for_a_missing_topic_fail_after_the_propagation_time():
     assert not traced(run, RecordUnknown, "p")
 
 
+@pytest.mark.parametrize(("propagation_ms", "fewest", "most"), [(4000, 1, 5), (0, 11, 16)])
+def test_records_for_a_deleted_topic_wait_for_its_propagation_again(propagation_ms, fewest, most):
+    producer = f"produce: one, rate: 4/s, config: {{topic.metadata.propagation.max.ms: {propagation_ms}}}"
+    steps = "{at: 5s, delete-topic: {topic: one}}", "{at: 8s, create-topic: {topic: one, partitions: 1}}"
+    assert fewest <= len(traced(simulate(10, {"p": producer}, *steps), RecordFailed, "p")) <= most
+
+
+def test_throttled_producer_keeps_its_records_queued_until_they_expire():
+    producer = "produce: many, partition: 0, rate: 10/s, size: 10KB, config: {message.timeout.ms: 3000}"
+    run = simulate(12, {"p": producer}, "{at: 0s, quota: {client: p, producer-byte-rate: 20KB/s}}")
+    assert errors(run, RecordFailed, "p") == {("MSG_TIMED_OUT", "message.timeout.ms=3000")}
+    assert not traced(run, RecordUnknown, "p") and not traced(run, ConnectionFailed, "p")
+
+
+def test_throttle_does_not_extend_a_request_beyond_its_record():
+    producer = "produce: many, rate: 10/s, size: 10KB, config: {message.timeout.ms: 3000}"  # a request per partition
+    run = simulate(12, {"p": producer}, "{at: 0s, quota: {client: p, producer-byte-rate: 20KB/s}}")
+    sent_s = {event.value: at_s for at_s, event in traced(run, RecordSent, "p")}
+    assert max(at_s - sent_s[event.value] for at_s, event in traced(run, RecordAcknowledged, "p")) < 4.01
+    assert traced(run, ConnectionFailed, "p")[0][1].limit == "message.timeout.ms=3000"
+
+
+@pytest.mark.parametrize(("config", "largest"), [("", 8), ("batch.num.messages: 3", 3)])
+def test_retry_takes_along_the_records_behind_it(config, largest):
+    backoff = "socket.timeout.ms: 1000, retry.backoff.ms: 1000, retry.backoff.max.ms: 100"
+    producer = f"produce: one, rate: 20/s, count: 8, starts: 1s, config: {{{backoff}, {config}}}"
+    run = simulate(5, {"p": producer}, "{at: 0s, hold: b1 -> p, apis: [Produce], for: 4s}")
+    assert max(each.event.count for each in run.trace if type(each.event) is ProduceAppended) == largest
+    assert len(traced(run, RecordAcknowledged, "p")) == 8 and run.result.verdict == "as-expected"
+
+
+@pytest.mark.parametrize(("age_ms", "is_held"), [(1000, True), (900_000, False)])
+def test_new_records_wait_while_the_metadata_has_expired(age_ms, is_held):
+    producer = f"produce: one, rate: 4/s, config: {{metadata.max.age.ms: {age_ms}}}"
+    run = simulate(6, {"p": producer}, "{at: 1s, hold: b1 -> p, apis: [Metadata], for: 4s}")
+    stored_s = [each.time_us / 1e6 for each in run.trace if type(each.event) is ProduceAppended]
+    assert (max(later - earlier for earlier, later in pairwise(stored_s)) > 1.5) == is_held
+
+
 def test_keys_are_hashed_with_crc32_and_records_without_one_switch_by_time():
     keyed = "produce: many, count: 4, keys: [alice, bob, carol, dave]"
     sticky = "produce: many, rate: 100/s, partitioner: sticky, config: {sticky.partitioning.linger.ms: 200}"
@@ -162,3 +202,17 @@ def test_errors_have_the_names_that_the_real_library_gets():
     assert errors(run, RecordFailed, "large") == {("MESSAGE_TOO_LARGE", "message.max.bytes=1000")}
     problems = {event.problem for _, event in traced(run, WorkloadFailed, "strict")}
     assert problems == {"cannot read many: AUTO_OFFSET_RESET"}
+
+
+def test_copies_that_a_broker_reads_after_their_records_expired_have_a_cause():
+    text = """
+    lab: v2
+    name: late
+    duration: 12s
+    cluster: {brokers: 2, controllers: 1, topics: {t: {replicas: [[b1, b2]]}}}
+    clients:
+      p: {produce: t, rate: 6/s, library: librdkafka, config: {socket.timeout.ms: 1000, message.timeout.ms: 4000}}
+    steps: [{at: 1s, hold: p -> b1, apis: [Produce], for: 9s}]
+    """
+    result = run_in("sim", make_plan(read_document(text)), 1, "").result
+    assert result.duplicates and result.verdict == "as-expected"

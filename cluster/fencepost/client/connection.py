@@ -43,6 +43,16 @@ _CONNECTION_ENDED = (ssl.SSLEOFError, ssl.SSLSyscallError)
 _SOFTWARE = {"client_software_name": "fencepost", "client_software_version": "4.2"}
 
 
+class Cutoff(Struct, frozen=True):
+    """The latest time at which a request times out, even if the broker throttles the client, and its config."""
+
+    at_ms: int
+    limit: str
+
+
+NO_CUTOFF = Cutoff(NEVER, "")
+
+
 class _InFlight(Struct, frozen=True):
     correlation_id: int
     api: ApiKey
@@ -51,6 +61,11 @@ class _InFlight(Struct, frozen=True):
     response: asyncio.Future[Message]
     sent_ms: int
     limit: str
+    cutoff: Cutoff
+
+    @property
+    def timeout_at_ms(self) -> int:
+        return min(self.deadline_ms, self.cutoff.at_ms)
 
 
 class Expiry(Struct, frozen=True):
@@ -173,6 +188,7 @@ class Connection(asyncio.Protocol):
         *,
         has_response: bool = True,
         limit: str = "",
+        cutoff: Cutoff = NO_CUTOFF,
     ) -> asyncio.Future[Message]:
         """Write a request. The future gets the response, or None if there is none, or fails with Disconnect.
 
@@ -188,10 +204,11 @@ class Connection(asyncio.Protocol):
         if has_response:
             deadline_ms = self._last_used_ms + (self._timeout_ms if timeout_ms is None else timeout_ms)
             limit = limit or self._request_limit
-            self.in_flight.append(
-                _InFlight(self._correlation_id, api, version, deadline_ms, response, self._last_used_ms, limit)
+            sent = _InFlight(
+                self._correlation_id, api, version, deadline_ms, response, self.last_sent_ms, limit, cutoff
             )
-            self._alarm.set(deadline_ms)
+            self.in_flight.append(sent)
+            self._alarm.set(sent.timeout_at_ms)
         else:
             response.set_result(None)
         self._transport.write(INT32.pack(len(request)) + request)
@@ -291,7 +308,7 @@ class Connection(asyncio.Protocol):
 
     def _check_deadlines(self) -> None:
         deadline_ms = min(
-            [self._last_used_ms + self._max_idle_ms, *(request.deadline_ms for request in self.in_flight)]
+            [self._last_used_ms + self._max_idle_ms, *(request.timeout_at_ms for request in self.in_flight)]
         )
         noticed_ms = self._rules.next_scan_ms(deadline_ms, self.scan_phase_ms)
         if now_ms() >= noticed_ms:
@@ -307,6 +324,8 @@ class Connection(asyncio.Protocol):
         for request in self.in_flight:
             if request.deadline_ms == deadline_ms:
                 return Expiry(api, request.limit, request.sent_ms)
+            if request.cutoff.at_ms == deadline_ms:
+                return Expiry(api, request.cutoff.limit, request.sent_ms)
         return Expiry(api, f"connections.max.idle.ms={self._max_idle_ms}", self._last_used_ms)
 
 

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_EPOCH, TopicId, TopicPartition
 from fencepost.base.timer_phases import NEW_PROCESS, TimerPhases
+from fencepost.base.units import NEVER
 from fencepost.client.config import ClientConfig
 from fencepost.client.errors import STALE_METADATA, BrokerError, ClientError
 from fencepost.protocol.wire import Fields, Message
@@ -62,6 +63,8 @@ class Metadata:
         self.allow_auto_create_topics = True
         self.fatal_error: ClientError | None = None
         self.is_update_requested = True
+        self.expired_ms = NEVER
+        """When the cache was found to be older than `metadata_expiry_ms`, if no response has arrived since."""
         self._config = config
         self._bootstrap = bootstrap
         self._rng = rng
@@ -159,7 +162,7 @@ class Metadata:
     def on_response(self, response: Message, now_ms: int) -> None:
         """Replace the cache with a response, except for partitions about which the response is stale."""
         self.is_update_requested = not self._topics.keys() <= self._topics_in_request.keys()
-        self._failures = 0
+        self._failures, self.expired_ms = 0, NEVER
         self._unchanged_responses += 1
         old_partitions, old_ids = self.partitions, self.topic_ids
         self.nodes = {

@@ -20,7 +20,7 @@ from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.waits import CONNECT, HANDSHAKE, REQUEST, ConnectionFailed, ConnectionReset
 from fencepost.base.units import NEVER
 from fencepost.client.config import ClientConfig, exponential_backoff
-from fencepost.client.connection import NEWEST, Connection, Expiry
+from fencepost.client.connection import NEWEST, NO_CUTOFF, Connection, Cutoff, Expiry
 from fencepost.client.errors import Authentication, BrokerError, ClientError, Disconnect, UnsupportedVersion
 from fencepost.client.metadata import BrokerEndpoint, Metadata
 from fencepost.client.security import UNSECURED, Security
@@ -133,6 +133,11 @@ class NetworkClient:
         """Return whether a node's connection is set up."""
         return self._links[node.id].connection is not None
 
+    def is_throttled(self, node: BrokerEndpoint, now: int) -> bool:
+        """Return whether a connected node has asked the client to wait, because of a quota."""
+        connection = self._links[node.id].connection
+        return connection is not None and connection.throttled_until_ms > now
+
     def is_listed(self, node: BrokerEndpoint) -> bool:
         """Return whether the metadata has a node's broker."""
         return broker_id(node.id) in self.metadata.nodes
@@ -152,13 +157,14 @@ class NetworkClient:
         timeout_ms: int | None = None,
         limit: str = "",
         has_response: bool = True,
+        cutoff: Cutoff = NO_CUTOFF,
     ) -> asyncio.Future[Message]:
         """Send a request to a node that is `ready`. Raises UnsupportedVersion; the future fails with Disconnect."""
         connection = self._links[node.id].connection
         assert connection is not None, f"{node} is not ready"
         version = connection.version(api, newest=max_version)
         fields = request(version) if callable(request) else request
-        return connection.send(api, version, fields, timeout_ms, has_response=has_response, limit=limit)
+        return connection.send(api, version, fields, timeout_ms, has_response=has_response, limit=limit, cutoff=cutoff)
 
     async def connect(self, node: BrokerEndpoint) -> None:
         """Wait until a node is `ready`, for at most one connection attempt. Raises Disconnect or Authentication."""

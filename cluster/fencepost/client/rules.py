@@ -26,6 +26,10 @@ class Rules:
     uses_fetch_sessions: bool = True
     heartbeat_expires_with_interval: bool = False
     """A KIP-848 heartbeat times out when the next one is due."""
+    leaves_at_next_poll: bool = False
+    """A KIP-848 member that exceeds `max.poll.interval.ms` only stops its heartbeats, and so keeps its partitions."""
+    follower_lease_ms: int | None = None
+    """How long a consumer stays with the follower that the leader chose, if that is not `metadata.max.age.ms`."""
 
     def next_scan_ms(self, at_ms: int, phase_ms: int) -> int:
         """Return when a timeout at `at_ms` is noticed, if one of the scans is at `phase_ms`."""
@@ -41,4 +45,6 @@ LIBRDKAFKA = Rules(
     works_between_polls=True,
     uses_fetch_sessions=False,
     heartbeat_expires_with_interval=True,
+    leaves_at_next_poll=True,
+    follower_lease_ms=300_000,
 )

@@ -5,7 +5,7 @@ sends Metadata and FindCoordinator over the connection that it used last, even i
 
     requested refresh   After a leader error. It is repeated, with backoff, until a response arrives.
     single refresh      After a lost connection or handshake, periodically, and each second while a leader cannot be
-                        connected to. Without an open connection, it is dropped.
+                        connected to or the cache has expired. Without an open connection, it is dropped.
 
 A broker that accepts connections but does not respond therefore causes no refresh until its handshake times out. The
 periodic refresh can end that wait by luck, so a seed does not vary its phase: it counts from the client's start.
@@ -155,7 +155,10 @@ class SparseNetwork(NetworkClient):
         if now >= self._refresh_at_ms:
             self._refresh_at_ms = now + self._config.metadata_max_age_ms
             self._is_refresh_due = True
-        self._is_refresh_due |= has_unreached_leader or now >= self._cache_expires_ms
+        if now >= self._cache_expires_ms:
+            self.metadata.expired_ms = min(self.metadata.expired_ms, now)
+            self._is_refresh_due = True
+        self._is_refresh_due |= has_unreached_leader
         self._needs_connection = True
         self._update_metadata()
 

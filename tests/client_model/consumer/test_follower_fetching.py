@@ -31,3 +31,43 @@ def test_consumer_reads_from_its_rack_until_that_broker_crashes():
     sources = [one.node for one in run.trace if isinstance(one.event, RecordsFetched) and one.event.client == "r1"]
     assert [node for node, _ in groupby(sources)][:2] == ["b2", "b1"]
     assert run.result.verdict == "as-expected"
+
+
+LAGGING = """
+lab: v2
+name: lagging
+duration: DURATIONs
+cluster:
+  brokers: [{id: b1, rack: a}, {id: b2, rack: b}]
+  controllers: 1
+  config:
+    replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
+    replica.lag.time.max.ms: 1000
+  topics: {orders: {replicas: [[b1, b2]]}}
+clients:
+  p: {produce: orders, rate: 1/s, acks: 1}
+  r: {consume: orders, library: LIBRARY, config: {client.rack: b, auto.offset.reset: earliest, CONFIG}}
+steps:
+  - {at: 2s, hold: b2 -> b1, apis: [Fetch], for: HOLDs}
+"""
+
+
+def with_lagging_follower(library, config, seconds):
+    text = LAGGING.replace("LIBRARY", library).replace("CONFIG", config)
+    text = text.replace("DURATION", str(seconds + 4)).replace("HOLD", str(seconds))
+    return run_in_simulation(make_plan(read_document(text)), 1, "")
+
+
+@pytest.mark.thorough
+@pytest.mark.extended_except("3000")
+@pytest.mark.parametrize(
+    ("library", "config", "seconds", "shortest_s", "longest_s"),
+    [
+        ("java", "metadata.max.age.ms: 3000", 10, 1, 4),
+        ("librdkafka", "topic.metadata.refresh.interval.ms: 3000", 10, 9, 11),
+        ("librdkafka", "topic.metadata.refresh.interval.ms: -1", 320, 295, 301),
+    ],
+)
+def test_consumer_leaves_a_lagging_follower_when_its_lease_ends(library, config, seconds, shortest_s, longest_s):
+    (delay,) = (one for one in with_lagging_follower(library, config, seconds).result.delays if one.name == "r")
+    assert shortest_s <= delay.longest_s <= longest_s

@@ -141,3 +141,14 @@ member-leaves-and-returns:
     c: {consume: orders, group: epochs, committed: end, instances: 2, config: {group.protocol: consumer}}
   steps: [{at: 4s, stop: [a-1, b-1, c-1], for: 8s}]
   duration: 26s
+member-is-stuck-in-a-record:
+  clients:
+    p: {produce: orders}
+    a: {consume: orders, group: classic, committed: end, instances: 2, commit: after, work: 1ms, config: {session.timeout.ms: 6000, max.poll.interval.ms: 6000}}
+    b: {consume: orders, group: epochs, committed: end, instances: 2, commit: after, work: 1ms, config: {group.protocol: consumer, max.poll.interval.ms: 6000}}
+  steps:
+    - {at: 3s, reconfigure: {client: a-1, work: 30s}, for: 2s}
+    - {at: 3s, reconfigure: {client: b-1, work: 30s}, for: 2s}
+  duration: 40s
+  waits: {classic: [7, 9], epochs: [30, 35]}
+  harms: [repeated]

@@ -13,7 +13,13 @@ from tests.client_model.librdkafka_reference.library_comparison import (
 from fencepost.scenario.language.keys.librdkafka_configs import RELEASE
 
 MEASURED, FURTHER = cases("measured.yaml"), cases("further.yaml")
-SIMULATED_IN_CI = ("coordinator-paused", "leader-paused-with-short-timeout", "rejected-request", "unclean-election")
+SIMULATED_IN_CI = (
+    "member-is-stuck-in-a-record",
+    "coordinator-paused",
+    "leader-paused-with-short-timeout",
+    "rejected-request",
+    "unclean-election",
+)
 REAL_IN_CI = ("lost-replies", "rejected-request")
 NEEDS_MODELED_RELEASE = ("all-brokers-down", "full-queue")
 """Before 2.17, the reconnect backoff started over whenever all brokers were down."""

@@ -30,6 +30,7 @@ class Background:
 
     def __init__(self, config: FetchConfig, bootstrap: Sequence[tuple[str, int]], security: Security) -> None:
         self.network = new_network(config, bootstrap, security)
+        self.rules = config.rules
         self.metadata = self.network.metadata
         self.metadata.allow_auto_create_topics = config.allow_auto_create_topics
         self.changed = self.network.changed

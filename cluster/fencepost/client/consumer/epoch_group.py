@@ -28,6 +28,7 @@ class Heartbeats:
         self._member = member
         self._background = background
         self._coordinator = coordinator
+        self._deferred_leave: Fields | None = None
         self._task = background.spawn(self._run())
         background.trace_join("started")
 
@@ -43,6 +44,8 @@ class Heartbeats:
         self._task.cancel()
         if self._member.is_in_group:
             await self._send_leave(self._member.leave())
+        elif self._deferred_leave is not None:
+            await self._send_leave(self._deferred_leave)
 
     async def _run(self) -> None:
         member, background = self._member, self._background
@@ -51,14 +54,24 @@ class Heartbeats:
                 await self.rescheduled.wait()
             elif not self._coordinator.is_known():
                 await background.changed.wait()
+            elif self._deferred_leave is not None:  # the application has polled, and the member joins again
+                request, self._deferred_leave = self._deferred_leave, None
+                await self._send_leave(request)
             elif now_ms() >= background.poll_deadline_ms:
-                background.trace_poll_timeout()
-                background.spawn(self._send_leave(member.leave()))
-                self.rescheduled.notify()
+                self._on_poll_timeout()
             elif now_ms() >= member.next_heartbeat_ms():
                 background.spawn(self._heartbeat(member.heartbeat_request(now_ms())))
             else:
                 await self.rescheduled.wait(min(member.next_heartbeat_ms(), background.next_poll_check_ms()))
+
+    def _on_poll_timeout(self) -> None:
+        self._background.trace_poll_timeout()
+        request = self._member.leave()
+        if self._background.rules.leaves_at_next_poll:
+            self._deferred_leave = request
+        else:
+            self._background.spawn(self._send_leave(request))
+        self.rescheduled.notify()
 
     async def _heartbeat(self, request: Fields) -> None:
         try:

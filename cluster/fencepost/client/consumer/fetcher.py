@@ -98,7 +98,14 @@ class Fetcher:
             self._on_failure(session)
         else:
             self._on_response(session, response)
+        self._end_expired_leases(now_ms())
         self._network.changed.notify()
+
+    def _end_expired_leases(self, now: int) -> None:
+        """A follower that has stopped replicating returns no records, so nothing else would route the partition."""
+        for partition, replica in self._read_replicas.items():
+            if now > replica.expires_ms:
+                self._positions.changed[partition] = None
 
     def _on_response(self, session: FetchSessionHandler, response: Message) -> None:
         """Buffer records and errors. Positions change only in `collect`."""
@@ -117,7 +124,7 @@ class Fetcher:
                 if data.error_code in LEADER_MOVED and hasattr(response, "node_endpoints"):
                     self._metadata.apply_leader_hint(partition, data.current_leader, response.node_endpoints)
                 if (replica := getattr(data, "preferred_read_replica", -1)) >= 0:
-                    expires_ms = now_ms() + self._config.metadata_max_age_ms
+                    expires_ms = now_ms() + (self._config.rules.follower_lease_ms or self._config.metadata_max_age_ms)
                     self._read_replicas[partition] = _ReadReplica(replica, sent.leader_epoch, expires_ms)
                     self._positions.changed[partition] = None
                 if data.records or data.error_code:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import Struct, field
@@ -105,6 +105,11 @@ class ProducerBatch(Struct, eq=False):
     _max_timestamp_ms: int = 0
     _compressed: bytes | None = None
 
+    @property
+    def uncompressed_bytes(self) -> int:
+        """The size of the records, without the batch's header."""
+        return self._body_bytes
+
     def set_sequence(self, producer: ProducerId, sequence: int) -> None:
         """Number the records. No more may be appended."""
         self.producer, self.sequence = producer, sequence
@@ -167,6 +172,17 @@ class ProducerBatch(Struct, eq=False):
             part.set_sequence(self.producer, sequence)
             sequence = part.next_sequence
         return parts
+
+    @classmethod
+    def joined(cls, parts: Sequence[ProducerBatch]) -> ProducerBatch:
+        """Return one batch with the records of several that have no sequence numbers."""
+        first = parts[0]
+        batch = cls(first.partition, first.created_ms, NEVER, 1.0, queued_ms=first.queued_ms)
+        for part in parts:
+            part.is_full = True
+            for record in part.records:
+                batch.try_append(record)
+        return batch
 
     def drop_first(self, count: int) -> None:
         """Remove some records, but not all. The batch is then as old as the first of the others."""

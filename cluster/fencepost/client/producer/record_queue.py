@@ -2,7 +2,11 @@
 
 A send fails at once or is queued, even without metadata. Each record has its own deadline. A request carries one
 partition, and times out with its first record at the latest. The next request is built before a response arrives, so
-a retry reorders records even with one request in flight, unless the producer is idempotent.
+a retry reorders records even with one request in flight, unless the producer is idempotent. Without
+idempotence, a retry also takes along the records behind it that are due, and a broker may store them all twice.
+
+Once the metadata has expired, new records wait for a refresh. The producer then sends nothing to its healthy brokers,
+so each further Metadata request goes to the broker that got the last one, even if that is silent.
 
 After any record has failed, an idempotent producer waits until nothing is in flight, and moves all partitions to a new
 epoch. A record whose earlier attempt was stored is then stored again.
@@ -12,7 +16,7 @@ from __future__ import annotations
 
 from bisect import insort
 from collections import Counter, deque
-from itertools import count, takewhile
+from itertools import count, islice, takewhile
 from operator import attrgetter
 from random import Random
 from typing import Any
@@ -20,6 +24,7 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_OFFSET, TopicPartition
 from fencepost.base.units import NEVER
+from fencepost.client.connection import Cutoff
 from fencepost.client.errors import BEFORE_APPEND, ClientError, NamedError
 from fencepost.client.metadata import BrokerEndpoint, Metadata
 from fencepost.client.network import NetworkClient
@@ -28,6 +33,7 @@ from fencepost.client.producer.batch import PendingRecord, ProducerBatch, fail_r
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX, ProducerConfig
 from fencepost.client.producer.sender import Sender
 from fencepost.client.timing import now_ms
+from fencepost.protocol.records.header import HEADER
 
 _WRONG_BROKER = frozenset(
     {
@@ -54,6 +60,7 @@ _UNUSABLE_TOPIC = (ErrorCode.INVALID_TOPIC_EXCEPTION, ErrorCode.TOPIC_AUTHORIZAT
 
 _PRODUCE_VERSION_MAX = 10  # it names topics, so records follow a topic that is created again
 _OVERDUE_TIMEOUT_MS = 100
+_TOPIC_ERROR_CACHED_MS = 100
 
 
 class RecordQueue(Accumulator):
@@ -69,6 +76,8 @@ class RecordQueue(Accumulator):
         self._records_in_flight: Counter[TopicPartition] = Counter()
         self._draining: set[TopicPartition] = set()
         self._last_expected_ms: dict[str, int] = {}  # by topic: until when its absence may be a propagation delay
+        self._missing_until_ms: dict[str, int] = {}  # by topic: until when its records fail
+        self._parts: dict[ProducerBatch, list[ProducerBatch]] = {}  # the queued batches that were sent as one
         self._has_failed = self._needs_new_epoch = False
 
     def admit(self, partition: TopicPartition, record: PendingRecord) -> None:
@@ -84,6 +93,7 @@ class RecordQueue(Accumulator):
             self._last_expected_ms[topic] = record.queued_ms + config.topic_propagation_ms
             self._metadata.add_topics([topic])
         if partition not in self._metadata.partitions and (error := self._absence(partition, record.queued_ms)):
+            self.fail_unsendable(record.queued_ms)
             raise error
 
     def append(self, partition: TopicPartition, record: PendingRecord, capacity_bytes: int, now_ms: int) -> int:
@@ -99,15 +109,22 @@ class RecordQueue(Accumulator):
 
     def due_ms(self, partition: TopicPartition) -> int:
         """Return when a partition's first batch may be sent. A new leader does not end its backoff."""
-        return self.queues[partition][0].backoff_until_ms or super().due_ms(partition)
+        batch = self.queues[partition][0]
+        if batch.created_ms >= self._metadata.expired_ms:
+            return NEVER
+        return batch.backoff_until_ms or super().due_ms(partition)
 
     def take(self, partition: TopicPartition, now_ms: int) -> ProducerBatch | None:
         """Remove and return a partition's first batch, if it may be sent now."""
         queue = self.queues.get(partition)
         if not queue or self.due_ms(partition) > now_ms or not self._is_in_order(queue[0]):
             return None
-        batch = queue[0]
-        self._dequeue(batch)
+        batch, *others = parts = self._sent_together(queue, now_ms)
+        for part in parts:
+            self._dequeue(part)
+        if others:
+            batch = ProducerBatch.joined(parts)
+            self._parts[batch] = parts
         self._prepare(batch)
         self._muted.discard(partition)
         self._records_in_flight[partition] += batch.record_count
@@ -115,17 +132,26 @@ class RecordQueue(Accumulator):
 
     def put_back(self, batch: ProducerBatch) -> None:
         """Queue a batch again that was taken, but never sent."""
-        self._on_landed(batch)
-        if batch in self.incomplete:
-            self._requeue(batch)
+        for part in self._parts.pop(batch, [batch]):
+            self._on_landed(part)
+            if part in self.incomplete:
+                self._requeue(part)
 
     def on_success(self, batch: ProducerBatch, base_offset: int) -> None:
         """Complete a batch."""
-        self._on_landed(batch)
-        super().on_success(batch, base_offset)
+        batch.succeed(base_offset)
+        for part in self._parts.pop(batch, [batch]):
+            self._on_landed(part)
+            super().on_success(part, base_offset)
 
     def on_error(self, batch: ProducerBatch, error: ClientError, log_start_offset: int, now_ms: int) -> None:
         """Retry or fail a batch after an attempt. One that is too large is not split."""
+        jitter_seed = self._rng.getrandbits(32)  # the records of one request stay together
+        for part in self._parts.pop(batch, [batch]):
+            part.may_be_stored |= batch.may_be_stored
+            self._retry_or_fail(part, error, now_ms, Random(jitter_seed))
+
+    def _retry_or_fail(self, batch: ProducerBatch, error: ClientError, now_ms: int, jitter: Random) -> None:
         code, config, is_idempotent = error.code, self._config, self.transactions is not None
         if is_idempotent and code is ErrorCode.DUPLICATE_SEQUENCE_NUMBER:
             self.on_success(batch, NO_OFFSET)
@@ -148,7 +174,7 @@ class RecordQueue(Accumulator):
             return
         self._needs_new_epoch |= has_wrong_sequence
         batch.retries += is_counted_retry
-        batch.backoff_until_ms = now_ms + config.retry_backoff(max(batch.retries - 1, 0), self._rng)
+        batch.backoff_until_ms = now_ms + config.retry_backoff(max(batch.retries - 1, 0), jitter)
         self._requeue(batch)
 
     def next_expiry_ms(self) -> int:
@@ -190,6 +216,21 @@ class RecordQueue(Accumulator):
                     break
                 self._fail_queued(self.queues[partition][0], error)
 
+    def _sent_together(self, queue: deque[ProducerBatch], now_ms: int) -> list[ProducerBatch]:
+        """Return the batches for the next request. An idempotent producer repeats a batch exactly as it was."""
+        config, parts = self._config, [queue[0]]
+        if self.transactions is not None:
+            return parts
+        records, size_bytes = parts[0].record_count, HEADER.size + parts[0].uncompressed_bytes
+        for batch in islice(queue, 1, None):
+            records += batch.record_count
+            size_bytes += batch.uncompressed_bytes
+            is_due = batch.backoff_until_ms <= now_ms and batch.created_ms < self._metadata.expired_ms
+            if not is_due or records > config.batch_records_max or size_bytes > config.batch_size:
+                break
+            parts.append(batch)
+        return parts
+
     def _is_doubtful(self, partition: TopicPartition) -> bool:
         return self._has_failed or partition not in self._metadata.partitions
 
@@ -198,10 +239,18 @@ class RecordQueue(Accumulator):
         code = self._metadata.topic_errors.get(partition.topic)
         if code in _UNUSABLE_TOPIC:
             return NamedError.of(code)
-        if code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION and now_ms >= self._last_expected_ms[partition.topic]:
+        if code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION and self._is_missing(partition.topic, now_ms):
             return NamedError("UNKNOWN_TOPIC")
         is_beyond_last = partition.partition >= self._metadata.partition_counts.get(partition.topic, NEVER)
         return NamedError("UNKNOWN_PARTITION") if is_beyond_last else None
+
+    def _is_missing(self, topic: str, now_ms: int) -> bool:
+        """An unknown topic counts as missing only until the next scan. Another wait for its propagation follows."""
+        if now_ms >= self._last_expected_ms[topic]:
+            scan_ms = self._config.rules.next_scan_ms(now_ms + _TOPIC_ERROR_CACHED_MS, self._scan_phase_ms)
+            self._missing_until_ms[topic] = scan_ms
+            self._last_expected_ms[topic] = scan_ms + self._config.topic_propagation_ms
+        return now_ms < self._missing_until_ms.get(topic, 0)
 
     def _has_gap(self, batch: ProducerBatch, code: ErrorCode) -> bool:
         """Return whether an error is explained neither by an earlier batch that failed nor by retention."""
@@ -299,6 +348,8 @@ class QueueSender(Sender):
             is_ready = self._network.ready(leader, now)
             if leader in self._built_ahead or not self._network.is_connected(leader):
                 break
+            if self._network.is_throttled(leader, now):  # records stay queued, where they can expire
+                break
             if (batch := self._queue.take(partition, now)) is None:
                 continue
             taken += 1
@@ -309,9 +360,7 @@ class QueueSender(Sender):
         return taken
 
     def _send_options(self, batches: list[ProducerBatch]) -> dict[str, Any]:
-        config, options = self._config, {"max_version": _PRODUCE_VERSION_MAX}
-        remaining_ms = batches[0].created_ms + config.delivery_timeout_ms - now_ms(self._loop)
-        if remaining_ms >= config.request_timeout_ms:
-            return options
-        timeout_ms = remaining_ms if remaining_ms > 0 else _OVERDUE_TIMEOUT_MS
-        return {**options, "timeout_ms": timeout_ms, "limit": config.limit("delivery.timeout.ms")}
+        config, now = self._config, now_ms(self._loop)
+        expires_ms = batches[0].created_ms + config.delivery_timeout_ms
+        at_ms = expires_ms if expires_ms > now else now + _OVERDUE_TIMEOUT_MS
+        return {"max_version": _PRODUCE_VERSION_MAX, "cutoff": Cutoff(at_ms, config.limit("delivery.timeout.ms"))}

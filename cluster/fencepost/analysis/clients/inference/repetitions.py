@@ -81,7 +81,11 @@ class Repetitions:
         are_first = (offset, again_at) == (original.offsets[0], copy.offsets[0])
         if are_first and original.event.first_record != copy.event.first_record:
             return False  # the CRCs of their keys and values differ
-        return ended_us is None or copy.appended_us <= ended_us or copy.is_pending
+        if ended_us is None or copy.appended_us <= ended_us or copy.is_pending:
+            return True
+        # After a fault or a throttle, a broker can read a request long after the client has given up on its connection.
+        may_be_delayed = copy.connection.opened_us <= ended_us or self.had_fault(copy, since_us=original.created_us)
+        return copy.connection is not original.connection and may_be_delayed
 
     def is_late_retry_by_workload(
         self, overtaker: LedgerBatch, late: LedgerBatch, rejections: Sequence[Rejection]

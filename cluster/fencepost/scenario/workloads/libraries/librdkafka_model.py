@@ -114,6 +114,7 @@ def consumer_config(name: str, client: Client) -> ConsumerConfig:
         auto_offset_reset=client.offset_reset,
         check_crcs=settings.flag("check.crcs"),
         client_rack=settings.text("client.rack") or "",
+        default_api_timeout_ms=_OFF,  # a synchronous commit has no limit of its own
         enable_auto_commit=client.commits_automatically,
         group_id=client.group,
         group_instance_id=settings.text("group.instance.id"),
