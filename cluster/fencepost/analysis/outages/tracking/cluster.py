@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from fencepost.analysis.cluster.cluster_view import ClusterView
 from fencepost.analysis.cluster.faults import sides_of
@@ -153,7 +153,7 @@ class ClusterOutages:
         """When a replica last changed its role, or a write with acks=all failed or was held up."""
         self._proven: set[TopicPartition] = set()
         """The partitions that have acknowledged such a write since both of those times, against the cluster's state."""
-        self._coordinator_appends: dict[TopicPartition, Traced[events.BatchAppended]] = {}
+        self._coordinator_appends: dict[TopicPartition, Traced[Any]] = {}
         """The last batch that a leader appended to an internal topic, until it is committed."""
         self.handlers: Handlers = {
             **{event.kind: self._on_cluster for event in _CLUSTER_WIDE},
