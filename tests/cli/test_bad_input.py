@@ -8,6 +8,7 @@ from types import SimpleNamespace
 import pytest
 import typer
 from confluent_kafka import KafkaError
+from tests.scenario.study.sweep_runs import planned
 from typer.testing import CliRunner
 
 from fencepost.cli.experiments.test import register
@@ -16,7 +17,6 @@ from fencepost.cli.show import print_error, say, show_lines, show_table
 from fencepost.lab.errors import LabError
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.scenario import ScenarioError, make_plan, read_document
-from fencepost.scenario.study.combinations import plan_sweep
 from fencepost.scenario.study.pools.process_pool import ProcessPool
 from fencepost.tools.records.record_source import report_error
 
@@ -65,9 +65,9 @@ def test_invalid_list_is_not_told_to_be_a_number():
 
 
 def test_seeds_without_a_sweep_have_a_limit():
-    assert plan_sweep(scenario(), [], range(SEEDS_MAX)).run_count == SEEDS_MAX
+    assert planned(document=scenario(), seeds=SEEDS_MAX).run_count == SEEDS_MAX
     with pytest.raises(ScenarioError, match="1,000,000 seeds"):
-        plan_sweep(scenario(), [], range(10**30))
+        planned(document=scenario(), seeds=10**30)
 
 
 @pytest.mark.parametrize(

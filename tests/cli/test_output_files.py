@@ -332,7 +332,7 @@ def test_earlier_result_is_gone_before_the_work_starts(with_result, monkeypatch,
         raise KeyboardInterrupt
 
     monkeypatch.setattr(single_run, "run_in", interrupt)
-    monkeypatch.setattr("fencepost.cli.runs.sweep_output.open_pool", interrupt)
+    monkeypatch.setattr("fencepost.scenario.study.running.open_pool", interrupt)
     monkeypatch.setattr(SuiteRunner, "_run_all", interrupt)
     done = run(with_result, command)
     assert (done.returncode, is_gone) == (130, [True]), done.stderr

@@ -7,6 +7,8 @@ import csv
 import io
 import re
 
+from tests.scenario.study.sweep_runs import Results, variants_of
+
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report.comparison import comparison_table
 from fencepost.analysis.report.csv_rows import write_csv
@@ -15,10 +17,10 @@ from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.harm import harms
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.terminal import counts_line
-from fencepost.analysis.report.variants import compare
-from fencepost.scenario.study.combinations import Combination, SweepPlan
-from fencepost.scenario.study.results import SweepResults
-from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.answer.rows import rows_of
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.outcome import Outcome
+from fencepost.scenario.study.study import Study
 
 STATED_COUNTS = {
     "lost": r"([\d,]+) of [\d,]+ [a-z ]+ (?:was|were) lost\.",
@@ -68,16 +70,16 @@ def _headline_agrees(result, figures):
 
 def _tables_and_csv_agree(result, figures):
     combination = Combination(result.variant, (), ())
-    sweep = SweepResults(SweepPlan({}, (), [combination], range(1)), "sim", lambda *_: "")
-    sweep.add(MeasuredRun(combination, 0, result.verdict, figures))
+    study = Study({}, [combination], range(1), is_sweep=True)
+    sweep = Results(study, [Outcome(combination, 0, result.verdict, figures)])
     stream = io.StringIO()
     write_csv(sweep.rows(), stream)
     (row,) = csv.DictReader(stream.getvalue().splitlines())
-    of_variants, of_seeds = compare([result]).table, sweep.wide_table()
+    of_variants, of_seeds = variants_of([result]).answer.tables.wide, rows_of(sweep).table()
     of_backends = [" ".join(line.split()) for line in comparison_table([result])]
     harmful_kinds = {figure.kind for figure in figures.harmful} - {"downtime"}
     assert harmful_kinds <= {figure.kind for figure in of_variants.columns}
-    for figure in filter(figures.amount, of_variants.columns):
+    for figure in filter(figures.amount, set(of_variants.columns).difference(of_variants.leading)):
         cell = of_variants.rows[0].cell(figure)
         is_lower_bound = figure.name in row["lower_bounds"].split("; ")
         assert cell.startswith(Amount(float(row[figure.name]), is_lower_bound).text(figure.text))

@@ -7,14 +7,14 @@ from itertools import pairwise
 import pytest
 from tests.analysis.sequence.runs import messages_of
 from tests.pinned.bundled_runs import INCIDENTS_WITH_MESSAGES, about, plans_of
+from tests.scenario.study.sweep_runs import variants_of
 
 from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.report.terminal import closing_line, headline
-from fencepost.analysis.report.variants import verdict_label
+from fencepost.analysis.report.terminal import closing_line, headline, verdict_label
 from fencepost.analysis.sequence.diagram import draw
 from fencepost.analysis.sequence.query import Query, parse_query
-from fencepost.cli.runs.result_output import ResultOutput
+from fencepost.cli.runs.study_output import ResultsOutput
 from fencepost.protocol.capture.message import errors_in
 from fencepost.scenario import make_plan
 from fencepost.scenario.language.planning.resolved import resolved_document
@@ -100,7 +100,8 @@ def test_outage_with_two_phases_has_separate_boxes_and_a_headline_about_the_last
 def ending(name, run_of, capsys):
     """The story and the table that end the output of all variants."""
     results = [run_of(variant).result for variant in plans_of(name)]
-    ResultOutput(runs=2, as_json=False, verbose=False, compares_variants=True, results=results).finish(None)
+    outcomes = variants_of(results)
+    ResultsOutput(study=outcomes.study, results=results).finish(outcomes.answer, outcomes, None)
     story, table = capsys.readouterr().out.split("\n\n")
     return story, table
 

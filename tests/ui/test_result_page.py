@@ -12,10 +12,10 @@ from tests.ui.run_page import AXE, click
 from tests.ui.ui_server import served
 
 from fencepost.analysis.report.player import asset
-from fencepost.analysis.report.summary.of_table import comparison_summary
 from fencepost.analysis.views.headline.status import Condition
 from fencepost.lab.errors import LabError
 from fencepost.scenario.run.output.run_folder import SUMMARY_FILE
+from fencepost.scenario.study.answer.stored_runs import answer_of_stored
 from fencepost.ui.jobs.run_jobs import play
 from fencepost.ui.runs.library import library
 from fencepost.ui.runs.saved_results import saved_comparison, saved_summary, sweep_scenario
@@ -143,16 +143,16 @@ def test_rows_and_points_of_a_sweep_open_their_runs(visit):
 
 
 @pytest.mark.extended
-def test_sweep_names_a_check_that_failed_in_another_row_than_the_worst(visit):
+def test_sweep_opens_on_a_failed_run_although_a_passed_one_lost_records(visit):
     page = visit("scenario=demo&variant=acks-1&vary=acks=1,all&set=what-if=false")  # it expects a loss
-    expect(page.locator(".problem")).to_have_text(re.compile(r"failed: check \S+: holds \(acks=all\)"))
-    expect(page.locator(".problem")).to_be_in_viewport()
-    expect(page.locator("#selected-run")).to_contain_text("acks=1: ")
+    expect(page.locator("#causes")).to_have_text(re.compile(r"acks=all: Check \S+ held, but should have failed"))
+    expect(page.locator("#causes")).to_be_in_viewport()
+    expect(page.locator("#selected-run")).to_contain_text("acks=all: ")
 
 
 def test_comparison_opens_a_failed_run_before_a_more_harmed_one(here):
     runs = [saved_summary(here / folder)["compared"] for folder in ("poison", "fails")]
-    assert comparison_summary(runs, [{}, {}])["worst_row"] == 1
+    assert answer_of_stored(runs).worst_row == 1
 
 
 @pytest.mark.extended

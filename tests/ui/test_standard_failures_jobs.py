@@ -6,16 +6,12 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from tests.scenario.study.sweep_runs import planned, results_with
+from tests.scenario.study.sweep_runs import Results, planned, results_with
 from tests.ui.small_failures import SMALL_FAILURES
 
 from fencepost.analysis.report.check_findings import CheckFindings, checks_sentence
 from fencepost.scenario import read_document, run_in_simulation
-from fencepost.scenario.study.failure_cases import choose_failures
-from fencepost.scenario.study.failure_results import FailureResults
-from fencepost.scenario.study.failure_summary import failure_summary
-from fencepost.scenario.study.runs import MeasuredRun
-from fencepost.scenario.study.summary import sweep_summary
+from fencepost.scenario.study.outcome import Outcome
 from fencepost.ui.experiment.jobs import describe
 from fencepost.ui.runs.sources import Source
 
@@ -64,23 +60,24 @@ def test_mistake_beside_the_failures_keeps_and_marks_its_field(path: str, wrong:
 
 
 def test_kind_has_its_row_from_the_start_and_passes_only_with_all_its_runs() -> None:
-    results = FailureResults(choose_failures(read_document(SMALL_FAILURES), None, (), ["sim"]), 2)
-    result = run_in_simulation(results.chosen.plans[0], 1, "").result
+    study = planned(document=read_document(SMALL_FAILURES), seeds=2)
+    case, results = study.combinations[0], Results(study)
+    result = run_in_simulation(study.plans[0], 1, "").result
 
     def verdicts() -> list[str]:
-        return [row["verdict"] for row in failure_summary(results, lambda _: None)["rows"]]
+        return [row["verdict"] for row in results.page()["rows"]]
 
-    results.results.append(result)
+    results.add(Outcome.of(case, result))
     assert verdicts() == ["1 of 2 runs done", "not run"]
-    results.results.append(replace(result, seed=2))
+    results.add(Outcome.of(case, replace(result, seed=2)))
     assert verdicts() == ["PASS", "not run"]
-    assert failure_summary(results, lambda _: None)["sentences"] == ["Only 2 of 4 runs finished."]
+    assert results.page()["sentences"] == ["Only 2 of 4 runs finished."]
 
     limit, *others = result.checks
-    quick = replace(limit, margin=replace(limit.margin, figure=0.005))
-    observation = replace(limit, id="slow", outcome="violated", expected="any")
-    results.results = [replace(result, checks=(quick, observation, *others))]
-    summary = failure_summary(results, lambda _: None)
+    ((term, _),) = limit.term_values
+    quick = replace(limit, margin=replace(limit.margin, figure=0.005), term_values=((term, 5),))
+    observation = replace(quick, id="slow", outcome="violated", expected="any")
+    summary = Results(study, [Outcome.of(case, replace(result, checks=(quick, observation, *others)))]).page()
     assert [column["limit"] for column in summary["columns"] if "limit" in column] == ["reads: limit 9 s"]
     assert summary["rows"][0]["cells"][0]["text"] == "0.005 s", "its column has one unit"
 
@@ -94,8 +91,8 @@ def test_sweep_says_that_checks_hold_only_if_it_passed(verdicts: list[str], is_c
     sweep = planned("acks=1,all")
     results = results_with(sweep, [])
     for (combination, seed), verdict in zip(sweep.runs(), verdicts, strict=False):
-        results.add(MeasuredRun(combination, seed, verdict, checks=HOLDS))
-    assert ("Every check holds" in " ".join(sweep_summary(results)["sentences"])) == is_claimed
+        results.add(Outcome(combination, seed, verdict, findings=HOLDS))
+    assert ("Every check holds" in " ".join(results.page()["sentences"])) == is_claimed
 
 
 @pytest.mark.parametrize(

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import json
 import warnings
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from functools import partial
 from os import PathLike
 from pathlib import Path
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, TypeAlias
 
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.api.results import FailureRuns, ScenarioRun, Sweep, Tuning
@@ -24,20 +25,18 @@ from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.keys.failures import FAILURES, KINDS
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan, with_failures
-from fencepost.scenario.language.planning.standard_failures import SEEDS
 from fencepost.scenario.language.project_file import located, read_scenario
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.library import scenario_file
-from fencepost.scenario.run.backends.launch import World, replay_command, require_backend, run_in
+from fencepost.scenario.run.backends.launch import World, replay_command, run_in
 from fencepost.scenario.run.output.records import records_of
-from fencepost.scenario.study.combinations import Combination, StatedSweep, SweepPlan, plan_sweep, stated_sweep
-from fencepost.scenario.study.failure_cases import ChosenFailures, choose_failures
-from fencepost.scenario.study.failure_results import FailureResults
-from fencepost.scenario.study.pools.choice import open_pool
-from fencepost.scenario.study.pools.process_pool import worker_count
-from fencepost.scenario.study.ranges.rounds import simulate_all
+from fencepost.scenario.run.phases.runner import Run
+from fencepost.scenario.study.answer.answering import answer_of
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.outcome_set import OutcomeSet
 from fencepost.scenario.study.ranges.values import is_range
-from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.running import Done, Job, Launch, Workers, run_study, simulate
+from fencepost.scenario.study.study import Study, StudyRequest, plan_study
 from fencepost.scenario.study.variations import value_text, variations_of
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import TuneResult
@@ -62,16 +61,17 @@ def run(
     `settings` overrides values by path or short name, as in `{"acks": 1}`. Raises ScenarioError for an invalid
     scenario, and LabError if the file cannot be read or the cluster cannot start.
     """
-    file, document = _load(scenario)
-    plan, overrides = _planned(document, variant, settings or {})
-    if (failures := choose_failures(document, variant, overrides, [on])) is not None:
-        first = plan.scenario.seed if seed is None else int(seed)
-        with Worker() as worker:
-            return _run_failures(worker, _Job(file, document, overrides, on), failures, first)
-    require_backend(plan, on)
-    combination, seed = Combination(variant, (), overrides), plan.scenario.seed if seed is None else int(seed)
+    study = _study(scenario, settings, variant=variant, seed=None if seed is None else int(seed), backends=[on])
+    outcomes, runs = OutcomeSet(study), {}
+
+    def add(done: Done[ScenarioRun]) -> None:
+        outcomes.add(done.outcome)
+        if done.kept is not None:
+            runs[done.outcome.combination, done.outcome.seed] = done.kept
+
     with Worker() as worker:
-        return worker.submit(_run, document, combination, seed, on, _replay(file, on, combination, seed)).result()
+        worker.submit(_report_runs, _without_plans(study), _whole_run, Workers(), on_progress=add).result()
+    return next(iter(runs.values())) if study.is_single_run else FailureRuns(answer_of(outcomes), runs)
 
 
 def sweep(
@@ -93,39 +93,23 @@ def sweep(
     pass. Raises as `run` does.
     """
     _require_positive(seeds=seeds, jobs=jobs)
-    file, document = _load(scenario)
-    plan, overrides = _planned(document, variant, settings or {})
-    if vary is None and (plan.scenario.sweep or seeds is None):
-        stated = stated_sweep(plan)
-    else:
-        stated = StatedSweep(variations_of(_as_lists(vary or {})))
-    first = plan.scenario.seed if seed is None else seed
-    variants: Sequence[str | None] = stated.variants if variant is None and stated.variants else [variant]
-    failures = choose_failures(document, variant, overrides, ["sim"], stated.variations)
-    if failures is not None and variants == [variant]:
-        variants, seeds = [each.variant for each in failures.plans], seeds or max(stated.seeds, SEEDS)
-    all_seeds = range(first, first + (seeds or stated.seeds))
-    planned = plan_sweep(
-        document,
-        stated.variations,
-        all_seeds,
-        variants=variants,
-        figures=stated.figures,
-        overrides=overrides,
-        backend="sim",
+    variations = variations_of(_as_lists(vary or {}))
+    study = _study(
+        scenario, settings, may_state_sweep=vary is None, variant=variant, variations=variations, seed=seed, seeds=seeds
     )
-    for warning in planned.warnings:
+    for warning in study.warnings:
         warnings.warn(warning, stacklevel=2)
-    results = SweepResults(planned, "sim", partial(_replay, file, "sim"))
+    outcomes = OutcomeSet(study)
+    arguments = _without_plans(study), simulate, Workers(jobs, scheduler)
     try:
         with Worker() as worker:
-            worker.submit(_sweep, planned, jobs, scheduler, on_progress=results.add).result()
+            worker.submit(_report_runs, *arguments, on_progress=lambda done: outcomes.add(done.outcome)).result()
     except (KeyboardInterrupt, LabError) as error:
-        if not results.run_count:
+        if not outcomes.count:
             raise
         cause = error.cause if isinstance(error, LabError) else "The sweep was interrupted."
-        warnings.warn(f"{cause} Only {results.run_count} of {results.expected_count} runs finished.", stacklevel=2)
-    return Sweep(results)
+        warnings.warn(f"{cause} Only {outcomes.count} of {outcomes.expected_count} runs finished.", stacklevel=2)
+    return Sweep(outcomes)
 
 
 def tune(
@@ -175,6 +159,22 @@ def _load(scenario: Source) -> tuple[Path | None, Document]:
     return Path(scenario), read_scenario(scenario_file(Path(scenario)))
 
 
+def _study(
+    scenario: Source, settings: Mapping[str, object] | None, *, may_state_sweep: bool = False, **options: Any
+) -> Study:
+    """Return the study of a call. `options` are those of a `StudyRequest`."""
+    file, document = _load(scenario)
+    request = StudyRequest(document=document, **options)
+    plan, overrides = _planned(document, request.variant, settings or {})
+    has_stated_sweep = may_state_sweep and (plan.scenario.sweep is not None or request.seeds is None)
+    study = plan_study(replace(request, overrides=overrides, has_stated_sweep=has_stated_sweep))
+    return replace(study, replay=None if file is None else partial(_replay, file))
+
+
+def _without_plans(study: Study) -> Study:
+    return replace(study, plans=())
+
+
 def _planned(document: Document, variant: str | None, settings: Mapping[str, object]) -> tuple[Plan, tuple[str, ...]]:
     """Return the plan, and the settings in the syntax of `--set`. The plan of a kind of failure is the baseline's."""
     if variant in KINDS and FAILURES in document and variant not in with_failures(document)["variants"]:
@@ -202,55 +202,18 @@ def _as_lists(vary: Mapping[str, Iterable[object]]) -> dict[str, list[object]]:
     return lists
 
 
-def _replay(file: Path | None, on: World, combination: Combination, seed: int) -> str:
-    return "" if file is None else replay_command(file, on, seed, combination.variant, combination.overrides)
+def _replay(file: Path, combination: Combination, seed: int) -> str:
+    return replay_command(file, combination.backend, seed, combination.variant, combination.overrides)
 
 
-def _run(document: Document, combination: Combination, seed: int, on: World, replay: str) -> ScenarioRun:
-    plan = make_plan(document, combination.variant, combination.overrides)
-    done = run_in(on, plan, seed, replay)
-    return ScenarioRun(done.result, figures_of(done.result, done.trace), list(records_of(done)))
+def _whole_run(plan: Plan, job: Job) -> tuple[Run, ScenarioRun]:
+    done = run_in(job.combination.backend, plan, job.seed, job.replay)
+    return done, ScenarioRun(done.result, figures_of(done.result, done.trace), list(records_of(done)))
 
 
-class _Job(NamedTuple):
-    """What the runs of the standard failures have in common."""
-
-    file: Path | None
-    document: Document
-    overrides: tuple[str, ...]
-    on: World
-
-    def arguments(self, variant: str | None, seed: int) -> tuple[Document, Combination, int, World, str]:
-        """Return the arguments of `_run`."""
-        combination = Combination(variant, (), self.overrides)
-        return self.document, combination, seed, self.on, _replay(self.file, self.on, combination, seed)
-
-
-def _run_failures(worker: Worker, job: _Job, failures: ChosenFailures, first_seed: int) -> FailureRuns:
-    for plan in failures.plans:
-        require_backend(plan, job.on)
-    results = FailureResults(failures, SEEDS if job.on == "sim" else 1)
-    seeds = range(first_seed, first_seed + results.seed_count)
-    calls = [job.arguments(plan.variant, seed) for seed in seeds for plan in failures.plans]
-    runs: dict[tuple[str | None, int], ScenarioRun] = {}
-
-    def add(done: ScenarioRun) -> None:
-        runs[done.variant, done.seed] = done
-
-    worker.submit(_run_all, calls, None if job.on == "sim" else 1, on_progress=add).result()
-    return FailureRuns(results, [runs[plan.variant, seed] for seed in seeds for plan in failures.plans])
-
-
-def _run_all(calls: Sequence[tuple[Any, ...]], jobs: int | None) -> None:
-    with open_pool(worker_count(len(calls), jobs)) as pool:
-        for done in pool.map_unordered(_run, calls):
-            report_progress(done)
-
-
-def _sweep(planned: SweepPlan, jobs: int | None, scheduler: str) -> None:
-    with open_pool(worker_count(planned.run_count, jobs), scheduler) as pool:
-        for measured in simulate_all(planned, pool):
-            report_progress(measured)
+def _report_runs(study: Study, launch: Launch[Any], workers: Workers) -> None:
+    for done in run_study(study, launch, workers):
+        report_progress(done)
 
 
 def _tune(make_problem: Callable[[], Problem], search: Callable[..., Progress], file: str) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from html import escape
 from os import PathLike
 from pathlib import Path
@@ -14,10 +14,16 @@ from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.html.templates import environment
 from fencepost.analysis.report.remarks import sentences
 from fencepost.analysis.report.terminal import closing_line, counts_line
+from fencepost.lab.errors import LabError
 from fencepost.scenario.run.output.records import RecordRow
-from fencepost.scenario.study.failure_results import FailureResults
-from fencepost.scenario.study.page import notebook_html, save_sweep, sweep_text
-from fencepost.scenario.study.results import SweepResults
+from fencepost.scenario.study.answer.answer import Answer
+from fencepost.scenario.study.answer.answering import answer_of
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.formats.files import notebook_html, save_sweep
+from fencepost.scenario.study.formats.rows import data_rows
+from fencepost.scenario.study.formats.terminal import answer_text
+from fencepost.scenario.study.outcome import CRASHED, severity
+from fencepost.scenario.study.outcome_set import OutcomeSet
 from fencepost.scenario.tune.result import TuneResult
 from fencepost.scenario.tune.text import detail_lines, headline_lines
 
@@ -26,7 +32,8 @@ class ScenarioRun:
     """A finished run. Iterating over it yields its records."""
 
     def __init__(self, result: RunResult, figures: Figures, records: list[RecordRow]) -> None:
-        self._result, figures = result, figures.with_applications()
+        self._result, self._figures = result, figures
+        figures = figures.with_applications()
         self.verdict: str = result.verdict
         """`as-expected`, `different` or `inconclusive`."""
         self.variant, self.seed = result.variant, result.seed
@@ -60,16 +67,21 @@ class ScenarioRun:
 class FailureRuns(ScenarioRun):
     """The runs of the standard failures. Apart from `runs`, it has the attributes of the worst one."""
 
-    def __init__(self, results: FailureResults, runs: list[ScenarioRun]) -> None:
-        results.results = [run._result for run in runs]
-        worst = results.worst_run()
-        vars(self).update(vars(next(run for run in runs if run._result is worst)))
-        self._results = results
-        self.runs = runs
-        """One for each case and seed."""
+    def __init__(self, answer: Answer, runs: Mapping[tuple[Combination, int], ScenarioRun]) -> None:
+        """Raises LabError if every run crashed."""
+        finished = [outcome for row in answer.rows for outcome in row.outcomes if outcome.verdict != CRASHED]
+        if not finished:
+            raise LabError(answer.causes[0].sentences, "Run that case alone, with `variant`, to see the error.")
+        worst = max(finished, key=severity)
+        own = runs[worst.combination, worst.seed]
+        super().__init__(own._result, own._figures, own.records)
+        self.verdict = answer.findings.verdict.run
+        self._answer = answer
+        self.runs = list(runs.values())
+        """One for each case and seed that did not crash."""
 
     def __repr__(self) -> str:
-        return "\n".join([*self._results.lines(), self._results.closing_line()])
+        return answer_text(self._answer)
 
     def _repr_html_(self) -> str:
         return f"<pre>{escape(repr(self))}</pre>"
@@ -78,22 +90,23 @@ class FailureRuns(ScenarioRun):
 class Sweep:
     """The finished runs of a sweep. Iterating over it yields its rows."""
 
-    def __init__(self, results: SweepResults) -> None:
-        self._results = results
-        self.verdict: str = results.verdict.run
+    def __init__(self, outcomes: OutcomeSet) -> None:
+        self._outcomes, self._answer = outcomes, answer_of(outcomes)
+        ranges = [] if self._answer.searched is None else self._answer.searched.results
+        self.verdict: str = self._answer.findings.verdict.run
         """The worst verdict of its runs. It is at best `inconclusive` if one crashed or did not finish."""
-        self.rows: list[dict[str, Any]] = list(results.rows())
+        self.rows: list[dict[str, Any]] = list(data_rows(outcomes))
         """One dict for each run, with the columns of `--csv`."""
-        self.warnings: list[str] = results.warnings()
+        self.warnings: list[str] = list(self._answer.warnings)
         """Each warning of any run, with the rows of the table that it concerns."""
-        self.thresholds: dict[str, str | None] = {each.label: each.threshold or None for each in results.ranges()}
+        self.thresholds: dict[str, str | None] = {each.label: each.threshold or None for each in ranges}
         """The last value of a range that works, or None, by the other settings, such as `acks=1` or an empty string."""
-        self.windows: dict[str, list[tuple[str, str]]] = {each.label: each.windows for each in results.ranges()}
+        self.windows: dict[str, list[tuple[str, str]]] = {each.label: each.windows for each in ranges}
         """The lowest and the highest value of each stretch of a range that works, with the keys of `thresholds`."""
 
     def save(self, folder: str | PathLike[str]) -> Path:
         """Write the page, its plots as SVG and the rows as CSV, and return the path of the page."""
-        return save_sweep(self._results, Path(folder))
+        return save_sweep(self._answer, self._outcomes, Path(folder))
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
         return iter(self.rows)
@@ -102,10 +115,10 @@ class Sweep:
         return len(self.rows)
 
     def __repr__(self) -> str:
-        return sweep_text(self._results)
+        return answer_text(self._answer)
 
     def _repr_html_(self) -> str:
-        return notebook_html(self._results)
+        return notebook_html(self._answer)
 
 
 class Tuning:

@@ -1,10 +1,10 @@
 """A limit covers all of the load in its own window, and a comparison leaves out start-up."""
 
 import pytest
+from tests.scenario.study.sweep_runs import variants_of
 
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.harm import harms
-from fencepost.analysis.report.variants import compare
 from fencepost.scenario import make_plan, run_in_simulation
 
 pytestmark = pytest.mark.thorough
@@ -128,7 +128,9 @@ def test_comparison_does_not_rank_variants_by_their_first_join(work):
         cluster = CLUSTER | {"config": CLUSTER["config"] | {"group.initial.rebalance.delay.ms": delay_ms}}
         return run({"p": SHOP, "w": MEMBER | {"work": work}}, steps, cluster=cluster)
 
-    assert not any("waited" in line for line in compare([with_join_delay(0), with_join_delay(6000)]).headline)
+    assert not any(
+        "waited" in line for line in variants_of([with_join_delay(0), with_join_delay(6000)]).answer.findings.heading
+    )
     paused = with_join_delay(6000, [{"at": "15s", "pause": "w", "for": "2s"}])
     assert 1.9 < figures_of(paused).by_name()["wait_s(group:g)"] < 3
 

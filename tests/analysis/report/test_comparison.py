@@ -2,8 +2,13 @@
 
 from dataclasses import replace
 
+from tests.scenario.study.sweep_runs import variants_of
+
 from fencepost.analysis.report import Anomaly, CheckResult, RunResult, comparison_text, differences
-from fencepost.cli.runs.run_summary import summary_of_runs
+from fencepost.cli.runs.backends_output import BackendsOutput
+from fencepost.cli.runs.launcher import Launched
+from fencepost.cli.runs.single_run import Finished
+from fencepost.scenario import Run
 
 DURABLE = CheckResult("durable", "finally", "no-lost-acks", "holds", "holds")
 HEALED = CheckResult("healed", "eventually", "isr(orders-0).size == 3", "holds", "holds")
@@ -62,7 +67,11 @@ def test_check_that_only_the_second_result_lists_is_compared():
 
 def test_summary_names_the_difference_between_runs_that_passed():
     def findings(*results):
-        return [failure.finding for failure in summary_of_runs(results, 1, "FAIL: they differ.", "").failures]
+        outcomes = variants_of(results)
+        output = BackendsOutput(study=outcomes.study, as_json=True)
+        for outcome, own in zip(outcomes.all(), results, strict=True):
+            output.add(outcome, Launched(Finished(own), run=Run(own, ())))
+        return [cause.finding for cause in output.amended(outcomes.answer).causes]
 
     (finding,) = findings(result("sim", DURABLE), result("kafka", DURABLE, duplicates=3))
     assert "0 on sim, 3 on kafka" in finding

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 from tests.analysis.report.lane_runs import REPLAY, crash, delay, row
+from tests.scenario.study.sweep_runs import variants_of
 
 from fencepost.analysis.account.link import Account, Link
 from fencepost.analysis.report import terminal_text
@@ -15,9 +16,9 @@ from fencepost.analysis.report.html.lane_chart import lane_chart
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.terminal import closing_line, counts_line
 from fencepost.analysis.report.timeline import Interruption, LeaderChange, StateLane, StepLane, Timeline
-from fencepost.analysis.report.variants import compare, variants_text
 from fencepost.base.columns import columns_of
 from fencepost.cli.runs.screen import shown
+from fencepost.scenario.study.formats.terminal import answer_lines
 
 
 def result_with(*delays, steps=(), states=(), **fields):
@@ -119,20 +120,25 @@ def variant(acks, *delays, **fields):
     return result_with(*delays, variant=name, changes=changes, varied=(("clients/shop/acks", acks),), **fields)
 
 
+def compare(results):
+    return variants_of(results).answer
+
+
 def test_comparison_names_the_setting_that_differs():
-    text = variants_text([variant("all", delay()), variant("1", delay(), lost=4)])
+    text = "\n".join(answer_lines(compare([variant("all", delay()), variant("1", delay(), lost=4)])))
     assert "acks=all lost no record. acks=1 lost 4 records." in text.splitlines()
     assert text.count("as written") == 1, "there is one table"
 
 
 def test_comparison_states_both_sides_of_a_trade_off():
-    headline = compare([variant("all", delay(waits=[20] * 10)), variant("1", delay(), lost=4)]).headline
+    headline = compare([variant("all", delay(waits=[20] * 10)), variant("1", delay(), lost=4)]).findings.heading
     assert headline[1].startswith("With acks=all, sends of shop waited up to 20 s.")
 
 
 def test_variants_with_several_differences_keep_their_names():
     other = replace(variant("1", delay()), changes=("clients/shop/acks=1", "duration=9s"))
-    assert compare([variant("all", delay()), other]).labels == ["as written", "acks-1"]
+    (sentence,) = compare([variant("all", delay()), replace(other, lost=4)]).findings.heading
+    assert sentence == "The scenario as written lost no record. Variant acks-1 lost 4 records."
 
 
 def test_longest_wait_leads_the_summary():
@@ -148,14 +154,17 @@ def test_wide_characters_in_a_name_keep_the_lanes_aligned():
 def test_comparison_states_harm_that_all_variants_share():
     failing = delay(failed=[1] * 10)
     comparison = compare([variant("all", failing, failed=10), variant("1", failing, failed=10)])
-    assert comparison.headline == ["No run lost an acknowledged record.", "Each run had 10 failed sends."]
+    assert comparison.findings.heading == ["No run lost an acknowledged record.", "Each run had 10 failed sends."]
     assert "failed" in [figure.name for figure in comparison.table.columns]
 
 
 def test_comparison_does_not_deny_a_loss_that_is_unknown():
     undecided = variant("1", delay(), topics=(replace(crash().topics[0], lost=None),))
     comparison = compare([variant("all", delay()), undecided])
-    assert [row.cell(LOST) for row in comparison.table.rows] == ["0", "?"] and "not known" in comparison.headline[0]
+    assert [row.cell(LOST) for row in comparison.table.rows] == [
+        "0",
+        "?",
+    ] and "not known" in comparison.findings.heading[0]
 
 
 @pytest.mark.parametrize(("events", "has_quiet_lane"), [(2, True), (30, False)])

@@ -12,9 +12,9 @@ from fencepost.analysis.report.figures.measurement import Figures, harm_amounts
 from fencepost.analysis.report.figures.table import Row
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.report.summary.of_table import comparison_summary
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.library import known_scenario
+from fencepost.scenario.study.answer.stored_runs import answer_of_stored
 from fencepost.scenario.why.comparison import Baseline
 from fencepost.ui.experiment.faults import new_step
 
@@ -74,7 +74,7 @@ def test_only_the_short_run_is_marked_and_only_the_long_one_recovered():
     summaries = json.loads(json.dumps([run_summary(short), run_summary(long)]))
     assert ["recovered by itself" in summary["recovery"] for summary in summaries] == [False, True]
     assert "still not serving" in summaries[1]["recovery"]
-    (headline,) = comparison_summary([summary["compared"] for summary in summaries], [{}, {}])["sentences"]
+    (headline,) = answer_of_stored([summary["compared"] for summary in summaries]).findings.heading
     assert headline.index("at least") < headline.index("up to")
 
 

@@ -13,20 +13,20 @@ from typing import get_args
 import pytest
 from aiokafka import AIOKafkaProducer
 from aiokafka.errors import KafkaError
+from tests.scenario.study.sweep_runs import Results
 
 import fencepost
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.remarks import Kind, Remark
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.report.summary.of_table import comparison_summary
-from fencepost.api.results import Sweep
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.explore.trial import try_document, warnings_of
-from fencepost.scenario.study.combinations import Combination, SweepPlan
-from fencepost.scenario.study.results import SweepResults
-from fencepost.scenario.study.runs import MeasuredRun
-from fencepost.scenario.study.summary import sweep_summary
+from fencepost.scenario.study.answer.stored_runs import answer_of_stored
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.formats.terminal import answer_lines
+from fencepost.scenario.study.outcome import Outcome
+from fencepost.scenario.study.study import Study
 from fencepost.scenario.why import experiment as why
 from fencepost.scenario.why.findings import findings_of
 from fencepost.testing.html_report import render_report
@@ -69,19 +69,18 @@ def run():
 
 def sweep_of(run):
     combination = Combination(None, (), ())
-    results = SweepResults(SweepPlan(DOCUMENT, (), [combination], range(1)), "sim", lambda *_: "")
-    results.add(MeasuredRun.of(combination, run))
-    return results
+    study = Study(DOCUMENT, [combination], range(1), is_sweep=True)
+    return Results(study, [Outcome.of(combination, run.result, run.trace)])
 
 
 OUTPUTS = {
     "terminal": lambda run: terminal_text(run.result),
     "report": lambda run: render_report(DOCUMENT, run),
     "browser": lambda run: [run_summary(run.result)[name] for name in ("warnings", "checks")],
-    "browser-variants": lambda run: comparison_summary([run_summary(run.result)["compared"]], [{}])["warnings"],
+    "browser-variants": lambda run: answer_of_stored([run_summary(run.result)["compared"]]).warnings,
     "junit.xml": lambda run: junit_xml([run.result]),
-    "sweep": lambda run: repr(Sweep(sweep_of(run))),
-    "browser-sweep": lambda run: sweep_summary(sweep_of(run))["warnings"],
+    "sweep": lambda run: answer_lines(sweep_of(run).answer, verbose=True),
+    "browser-sweep": lambda run: sweep_of(run).page()["warnings"],
 }
 
 
@@ -94,7 +93,7 @@ def test_comparison_states_each_warning_once_with_its_rows(run):
     stored = run_summary(run.result)["compared"]
     warned = {"a": ["Common.", "Rare."], "b": ["Common."], "c": ["Rare.", "Common."]}
     runs = [stored | {"name": name, "warnings": texts} for name, texts in warned.items()]
-    assert comparison_summary(runs, [{}] * 3)["warnings"] == ["Common. (all runs)", "Rare. (a; c)"]
+    assert answer_of_stored(runs).warnings == ["Common (all rows)", "Rare (a; c)"]
 
 
 def test_json_has_every_kind_and_marks_those_for_junit(run):

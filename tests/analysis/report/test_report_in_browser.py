@@ -14,6 +14,7 @@ from tests.ui.exported_site import CHROMIUM
 import fencepost
 from fencepost.analysis.report import terminal_text
 from fencepost.analysis.report.html.page import Section
+from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.scenario import RunFolder, read_document
 
 pytestmark = [
@@ -64,14 +65,15 @@ OVERHANGING = """() => [...document.querySelectorAll("main *, header *")]
 
 @pytest.fixture(scope="module")
 def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    kept = RunFolder(tmp_path_factory.mktemp("seen") / "run", has_variants=True)
+    folder = RunFolder(tmp_path_factory.mktemp("seen") / "run", has_variants=True)
+    kept = SavedRuns(folder, is_requested=True)
     for plan, run in reported_runs():
-        kept.add(plan, run)
+        kept.add(plan, run, ())
     row = {"label": HOSTILE, "remarks": [], "figures": [], "cells": []}
     why = {"heading": "One change.", "as_written": row, "sections": [], "others": [], "remarks": []}
-    kept.add_why(Section(why, "Why: one change."))
-    kept.finish()
-    return kept.report
+    kept.add_why(run.result, Section(why, "Why: one change."))
+    kept.compare_saved()
+    return kept.write()
 
 
 @pytest.fixture(scope="module")

@@ -4,9 +4,11 @@ import json
 import re
 import shlex
 from dataclasses import replace
+from functools import cache
 
 import pytest
 from tests.cli.in_process import run_in_process
+from tests.scenario.study.sweep_runs import Results, planned, simulated
 
 import fencepost
 from fencepost.analysis.report import CheckResult
@@ -14,8 +16,9 @@ from fencepost.analysis.report.result import Margin
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.study.failure_cases import choose_failures
-from fencepost.scenario.study.failure_results import LINES_MAX, FailureResults
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.formats.terminal import LINES_MAX, answer_lines
+from fencepost.scenario.study.outcome import Outcome, severity
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.runs.sources import Source
 
@@ -84,16 +87,20 @@ def passed():
     return run_in_simulation(make_plan(read_document(SCENARIO), "consumer-pause-worker"), 1, "fencepost run").result
 
 
-def results_of_example(result, seed_count=1, overrides=()):
-    chosen = choose_failures(read_document(known_scenario("game-day").path.read_text()), None, overrides, ["sim"])
-    results = FailureResults(chosen, seed_count)
-    results.results = [replace(result, variant=plan.variant) for plan in chosen.plans]
-    return results
+@cache
+def example():
+    return planned(document=read_document(known_scenario("game-day").path.read_text()))
+
+
+def results_of_example(result, seed_count=1, last=None):
+    *cases, last_case = example().combinations
+    outcomes = [*(Outcome.of(case, result) for case in cases), Outcome.of(last_case, last or result)]
+    return Results(replace(example(), seeds=range(seed_count)), outcomes)
 
 
 def test_answer_stays_short_with_many_broken_checks(passed):
     checks = tuple(CheckResult(f"check-{number}", "finally", "lost == 0", "violated", "holds") for number in range(40))
-    lines = results_of_example(replace(passed, checks=checks, verdict="different")).lines()
+    lines = answer_lines(results_of_example(replace(passed, checks=checks, verdict="different")).answer)
     assert len(lines) <= LINES_MAX and any("further causes" in line for line in lines)
 
 
@@ -114,10 +121,9 @@ def test_answer_without_all_its_runs_is_no_pass(passed):
     ],
 )
 def test_pass_does_not_claim_a_check_that_did_not_hold(passed, changes, finding, verdict):
-    results = results_of_example(passed)
-    results.results[-1] = replace(results.results[-1], checks=(replace(passed.checks[0], **changes),))
-    assert results.sentences()[0] == finding
-    assert results.table().rows[-1].verdict_with_reason == verdict
+    answer = results_of_example(passed, last=replace(passed, checks=(replace(passed.checks[0], **changes),))).answer
+    assert answer.findings.heading[0] == finding
+    assert answer.table.rows[-1].verdict_with_reason == verdict
 
 
 @pytest.mark.parametrize("has_limit", [True, False])
@@ -131,7 +137,8 @@ def test_worst_of_passed_runs_is_nearest_its_limit_or_else_waited_longest(passed
         return replace(passed, seed=seed, checks=(durable,), delays=(replace(passed.delays[0], longest_s=wait_s),))
 
     runs = [run_with(1, 1.0), run_with(2, 3.0), run_with(3, 2.0)]
-    assert [run.seed for run in results_of_example(passed).worst_first(runs)] == [2, 3, 1]
+    outcomes = [Outcome.of(Combination(None), run) for run in runs]
+    assert [run.seed for run in sorted(outcomes, key=severity, reverse=True)] == [2, 3, 1]
 
 
 def test_web_form_opens_a_case():
@@ -147,10 +154,11 @@ def test_coordinator_that_commits_is_not_lost_although_a_silent_controller_has_r
         "w": {"consume": "orders", "group": "g", "committed": "end"},
     }
     document = {"lab": "v2", "name": "e", "cluster": cluster, "clients": clients, "failures": ["controller-silent"]}
-    results = FailureResults(choose_failures(document, None, (), ["sim"]), 1)
-    results.results = [run_in_simulation(plan, 1, "").result for plan in results.chosen.plans]
-    assert results.verdict.word == "PASS" and "cannot commit" not in " ".join(results.notes())
-    assert not [outage for outage in results.results[0].outages if outage.kind == "partition"]
+    study = planned(document=document)
+    (result,) = (run_in_simulation(plan, 1, "").result for plan in study.plans)
+    findings = Results(study, [Outcome.of(study.combinations[0], result)]).answer.findings
+    assert findings.verdict.word == "PASS" and "cannot commit" not in " ".join(findings.notes)
+    assert not [outage for outage in result.outages if outage.kind == "partition"]
 
 
 @pytest.mark.parametrize("copies", [1, pytest.param(2, marks=pytest.mark.extended)])
@@ -159,7 +167,7 @@ def test_answer_names_a_lost_coordinator_that_breaks_no_check(copies):
     cluster["topics"] = {"orders": {"replication-factor": 3}}
     changes = {"cluster": cluster, "failures": {"kinds": ["broker-crash"]}}
     document = patched(read_document(SCENARIO), changes) | {"expect": [{"finally": "no-lost-acks"}]}
-    results = FailureResults(choose_failures(document, None, (), ["sim"]), 1)
-    results.results = [run_in_simulation(plan, 1, "").result for plan in results.chosen.plans]
-    assert results.verdict.word == "PASS"
-    assert ("its groups cannot commit or rebalance" in " ".join(results.notes())) == (copies == 1)
+    study = planned(document=document)
+    findings = Results(study, (simulated(document, *run) for run in study.runs())).answer.findings
+    assert findings.verdict.word == "PASS"
+    assert ("its groups cannot commit or rebalance" in " ".join(findings.notes)) == (copies == 1)

@@ -6,14 +6,14 @@ import sys
 from itertools import count
 
 import pytest
+from tests.scenario.study.sweep_runs import planned
 
 from fencepost.base.trace.events import RecordSent, Traced
 from fencepost.cli import exit_code_of
 from fencepost.cli.runs import run_estimate
 from fencepost.runtime.sim import run_simulation
 from fencepost.scenario import make_plan, read_document
-from fencepost.scenario.study import runs
-from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.running import Workers, run_study, simulate
 
 SCENARIO = """
 lab: v2
@@ -82,6 +82,6 @@ def test_run_under_a_cap_ends_with_an_error_and_no_verdict(tmp_path):
 
 
 def test_seed_that_runs_out_of_memory_says_so(monkeypatch):
-    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", lambda *_, **__: bytes(2**62))
-    run = runs.simulate(read_document(SCENARIO % "rate: 1/s"), Combination(None, (), ()), 1)
-    assert run.problem.startswith("Out of memory")
+    monkeypatch.setattr("fencepost.scenario.study.running.run_in_simulation", lambda *_, **__: bytes(2**62))
+    (done,) = run_study(planned(document=read_document(SCENARIO % "rate: 1/s")), simulate, Workers(may_run_here=True))
+    assert done.outcome.problem.startswith("Out of memory")

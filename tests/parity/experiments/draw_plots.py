@@ -13,15 +13,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from tests.scenario.study.sweep_runs import Results
+
 import fencepost
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.verdicts import PASS
-from fencepost.scenario.study.combinations import Combination, SweepPlan
-from fencepost.scenario.study.page import plot_svg
-from fencepost.scenario.study.plots import plots_of
-from fencepost.scenario.study.results import SweepResults
-from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.formats.files import plot_svg
+from fencepost.scenario.study.formats.plots import plots_of
+from fencepost.scenario.study.outcome import Outcome
+from fencepost.scenario.study.study import Study
 from fencepost.scenario.study.variations import Variation
 
 HERE = Path(__file__).resolve().parent
@@ -61,7 +63,7 @@ REFERENCES = {
 }
 
 
-def as_one_sweep(reference: Reference, rows_by_source: Mapping[str, Rows]) -> SweepResults:
+def as_one_sweep(reference: Reference, rows_by_source: Mapping[str, Rows]) -> Results:
     """Return a sweep in which the source is one more setting, so that all sources get the same axes."""
     runs = []
     for source, rows in rows_by_source.items():
@@ -70,21 +72,18 @@ def as_one_sweep(reference: Reference, rows_by_source: Mapping[str, Rows]) -> Sw
             values = {
                 figure: float(row[figure.name]) for figure in reference.figures if row.get(figure.name) is not None
             }
-            runs.append(MeasuredRun(combination, number, PASS.run, Figures(values)))
+            runs.append(Outcome(combination, number, PASS.run, Figures(values)))
     variations = [Variation(name, ()) for name in (*reference.settings, "source")]
     totals = [Figure(figure.kind) for figure in reference.figures]
-    plan = SweepPlan({}, variations, [run.combination for run in runs], range(1), figures=totals)
-    results = SweepResults(plan, "", lambda *_: "")
-    for run in runs:
-        results.add(run)
-    return results
+    combinations = list(dict.fromkeys(run.combination for run in runs))
+    return Results(Study({}, combinations, range(1), variations, is_sweep=True, figures=totals), runs)
 
 
 def drawings(name: str, simulated: Rows) -> Iterator[tuple[str, str]]:
     """Yield the file name and the SVG of each plot."""
     reference = REFERENCES[name]
     rows_by_source = {"simulated": simulated, "reference": reference.rows()}
-    for plot in plots_of(as_one_sweep(reference, rows_by_source)):
+    for plot in plots_of(as_one_sweep(reference, rows_by_source).answer):
         for source, rows in rows_by_source.items():
             if plot.figure.name not in rows[0]:
                 continue

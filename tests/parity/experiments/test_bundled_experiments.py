@@ -2,11 +2,12 @@
 
 import pytest
 from tests.parity.experiments.draw_plots import REFERENCES
+from tests.scenario.study.sweep_runs import simulated
 
-from fencepost.scenario import make_plan, read_document
+from fencepost.scenario import read_document
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.study.combinations import Combination, plan_sweep, stated_sweep
-from fencepost.scenario.study.runs import simulate
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.study import StudyRequest, plan_study
 
 pytestmark = pytest.mark.thorough
 
@@ -16,14 +17,13 @@ def document_of(name):
 
 
 def figures(name, *settings, variant=None):
-    return simulate(document_of(name), Combination(variant, (), settings), 1).figures.by_name()
+    return simulated(document_of(name), Combination(variant, (), settings), 1).figures.by_name()
 
 
 @pytest.mark.parametrize("name", REFERENCES)
 def test_stated_sweep_is_valid_and_varies_the_settings_of_its_reference(name):
     document = document_of(name)
-    stated = stated_sweep(make_plan(document))
-    sweep = plan_sweep(document, stated.variations, range(stated.seeds), variants=stated.variants or [None])
+    sweep = plan_study(StudyRequest(document=document, has_stated_sweep=True))
     assert {variation.name for variation in sweep.variations} == set(REFERENCES[name].settings) - {"variant"}
 
 

@@ -14,15 +14,14 @@ import pytest
 from distributed import Client
 from tests.cli.command_line import read_line
 from tests.scenario.explore.dask_workers import PATHS, dask
+from tests.scenario.study.sweep_runs import planned, simulated
 
 from fencepost import LabError
 from fencepost.runtime.worker import Worker
 from fencepost.scenario import Failure, read_document
 from fencepost.scenario.explore.search import SimulatedTrials
-from fencepost.scenario.study.combinations import plan_sweep
 from fencepost.scenario.study.pools import dask_pool
-from fencepost.scenario.study.ranges.rounds import simulate_all
-from fencepost.scenario.study.runs import simulate
+from fencepost.scenario.study.running import Workers, run_study, simulate
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -83,7 +82,7 @@ def test_scheduler_without_workers_is_rejected(scheduler: str, tmp_path: Path) -
 
 
 def test_sweep_has_the_local_results_until_its_scheduler_is_lost() -> None:
-    sweep = plan_sweep(read_document(TINY), [], range(1, 1000))
+    sweep = planned(document=read_document(TINY), seeds=999)
     local = ["--host", "127.0.0.1", "--dashboard-address", "127.0.0.1:0"]
     with ExitStack() as stack:
         process = dask(stack, "distributed.cli.dask_scheduler", "--port", "0", *local)
@@ -92,13 +91,13 @@ def test_sweep_has_the_local_results_until_its_scheduler_is_lost() -> None:
         dask(stack, "distributed.cli.dask_worker", address, "--nthreads", "1", "--no-nanny", *local)
         with Client(address, set_as_default=False) as client:
             client.wait_for_workers(1, timeout=60)
-        runs = simulate_all(sweep, stack.enter_context(dask_pool.DaskPool(address)))
-        first = next(runs)
+        runs = run_study(sweep, simulate, Workers(scheduler=address))
+        first = next(runs).outcome
         process.kill()
         with pytest.raises(LabError, match="was lost"):
             list(runs)
     with Worker() as worker:  # Dask may have left threads in this process
-        assert first == worker.submit(simulate, sweep.document, first.combination, first.seed).result()
+        assert first == worker.submit(simulated, sweep.document, first.combination, first.seed).result()
 
 
 @pytest.mark.extended

@@ -10,16 +10,18 @@ import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from tests.analysis.outcomes.traced_partition import BEGUN, Step, append, check_invariant, commit, down
 from tests.scenario.run.evidence_runs import document, run
+from tests.scenario.study.sweep_runs import variants_of
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.report import CheckResult, RunResult, terminal_text, variants_text
+from fencepost.analysis.report import CheckResult, RunResult, terminal_text
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetCommitted
 from fencepost.scenario import Lab, make_plan, run_story
 from fencepost.scenario.run.checks.evaluation import evaluate_trace
+from fencepost.scenario.study.formats.terminal import answer_text
 
 PRODUCER = "clients: {p1: {produce: orders, rate: 5/s}}\n"
 
@@ -237,7 +239,7 @@ def test_each_topic_has_its_own_availability() -> None:
     )
     found = {one.topic: (one.unwritable_s, one.unreadable_s, one.lost) for one in result.topics}
     assert found == {"orders": (1.5, 0, 0), "logs": (1.5, 1.5, None), "other": (0, 0, None)}
-    assert "orders\n  as written  ≥1.5 s " in variants_text([result])
+    assert "orders\n  as written  ≥1.5 s " in answer_text(variants_of([result]).answer, verbose=True)
 
 
 @pytest.mark.thorough

@@ -7,7 +7,7 @@ import pytest
 
 import fencepost
 from fencepost.analysis.report.comparison import comparison_text
-from fencepost.analysis.report.variants import verdict_label
+from fencepost.analysis.report.terminal import verdict_label
 from fencepost.runtime.worker import Worker
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run.backends.launch import run_in

@@ -2,17 +2,17 @@
 
 import pytest
 from tests.scenario.run.instance_runs import CLIENTS, HEAD, SHOP, WORKER, changes, events, plan_of, run_of
+from tests.scenario.study.sweep_runs import variants_of
 
 from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.player import workloads_of
-from fencepost.analysis.report.variants import compare
 from fencepost.api.results import ScenarioRun
 from fencepost.base.trace.events import StepFired
 from fencepost.base.trace.waits import WorkloadStarted
 from fencepost.lab.faults.instances import Application, Instances
 from fencepost.scenario import ScenarioError, make_plan, read_document
-from fencepost.scenario.study.combinations import stated_sweep
+from fencepost.scenario.study.stated_sweep import stated_sweep
 from fencepost.scenario.why.changes import runnable
 from fencepost.scenario.why.harm import harm_of
 from fencepost.scenario.why.omissions import default_settings, omitted_clients
@@ -156,7 +156,9 @@ def test_surge_starts_each_replacement_first_and_later_instances_keep_its_settin
 @pytest.mark.thorough
 def test_variants_that_move_partitions_show_their_repeated_records():
     results = [run_of(steps).result for steps in ("", "{at: 4s, rolling-restart: worker, down: 2s, up: 2s}")]
-    assert {"rebalances", "moved", "repeated"} <= {figure.kind for figure in compare(results).table.columns}
+    assert {"rebalances", "moved", "repeated"} <= {
+        figure.kind for figure in variants_of(results).answer.tables.wide.columns
+    }
 
 
 @pytest.mark.thorough
@@ -183,7 +185,7 @@ def test_application_has_figures_and_replaces_its_instances_in_tables():
     figures = ScenarioRun(run.result, figures_of(run.result, run.trace), []).figures
     assert figures["wait_s(shop)"] == max(figures[f"wait_s(shop-{number})"] for number in range(1, 6)) > 2
     assert figures["records_per_second(shop)"] == pytest.approx(5 * figures["records_per_second(shop-1)"], rel=0.1)
-    table = compare([run.result, run.result]).table
+    table = variants_of([run.result, run.result]).answer.tables.wide
     assert {figure.subject for figure in (*table.columns, *table.others)} <= {"", "orders", "shop", "blind"}
     assert {figure.subject for figure in harm_of(plan_of(clients=clients), run.result).harms("wait")} == {"shop"}
     assert len(figures_of(run.result, run.trace).notes) == 2

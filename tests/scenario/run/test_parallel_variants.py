@@ -4,12 +4,9 @@ import json
 import os
 import signal
 import subprocess
-from unittest.mock import MagicMock
 
 import pytest
 from tests.scenario.run.command_runs import COMMAND, SHORT, fencepost
-
-from fencepost.cli.runs import variant_pool
 
 
 @pytest.mark.thorough
@@ -41,16 +38,3 @@ def test_ctrl_c_keeps_the_finished_variants(tmp_path):
     assert (process.returncode, json.loads(lines[-1])["variant"]) == (130, "vague")
     assert "Traceback" not in errors
     assert "vague" in (tmp_path / "report.html").read_text()
-
-
-def test_failed_job_is_repeated_in_its_turn_and_an_interrupt_keeps_those_ahead(monkeypatch):
-    def arrivals(*_):
-        yield from [(3, ("fourth", None)), (1, None), (0, ("first", None))]
-        raise KeyboardInterrupt
-
-    pool, seen = MagicMock(), []
-    pool().__enter__().map_unordered = arrivals
-    monkeypatch.setattr(variant_pool, "open_pool", pool)
-    with pytest.raises(KeyboardInterrupt):
-        variant_pool.run_on_pool([MagicMock(duration_us=1)] * 4, 2, None, seen.append, seen.append)
-    assert seen == ["first", 1, "fourth"]

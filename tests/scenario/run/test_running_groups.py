@@ -2,8 +2,8 @@
 
 import pytest
 from tests.scenario.run.instance_runs import SHOP, plan_of, run_of
+from tests.scenario.study.sweep_runs import variants_of
 
-from fencepost.analysis.report.variants import brief_table
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import ConsumerPlaced, PhaseBegan, RecordConsumed
 from fencepost.base.trace.groups import OffsetCommitted
@@ -70,7 +70,7 @@ def test_copiers_join_during_set_up_and_copy_from_their_offsets(committed, store
 def test_new_group_waits_for_its_first_join_which_a_table_shows_once(subject):
     member = "w: {consume: orders, group: g, instances: 1, config: {auto.offset.reset: earliest}}"
     run = run_with(member, expect=f'{{finally: "delay({subject}) < 1s"}}', overrides=["duration=6s"])
-    times = [figure.title for figure in brief_table([run.result]).columns if figure.is_time]
+    times = [figure.title for figure in variants_of([run.result]).answer.table.columns if figure.is_time]
     assert times == ["longest write wait", f"delay({subject})"]
     assert run.result.checks[0].outcome == "violated"
     assert "only during start-up" in run.result.checks[0].detail

@@ -10,7 +10,7 @@ import re
 import pytest
 
 from fencepost.analysis.cluster.state import ClusterState
-from fencepost.analysis.report import CheckResult, Outcome, terminal_text
+from fencepost.analysis.report import CheckOutcome, CheckResult, terminal_text
 from fencepost.base.trace.events import StepFired
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
 from fencepost.scenario.language.conditions.expressions import Scope
@@ -112,7 +112,7 @@ def test_unfired_optional_or_marker_steps_do_not_affect_verdict() -> None:
     ],
 )
 def test_unfired_fault_makes_unexpected_outcomes_unknown_except_safety_violations(
-    kind: str, outcome: Outcome, expected: str, reported: Outcome
+    kind: str, outcome: CheckOutcome, expected: str, reported: CheckOutcome
 ) -> None:
     check = CheckResult("it", kind, "lost == 0", outcome, expected, "seen")
     longer = LongerWaits((), Scope(ClusterState(), {}))

@@ -3,14 +3,19 @@
 from dataclasses import replace
 
 import pytest
-from tests.scenario.study.sweep_runs import OF_P1, WAIT, measured, planned, results_with
+from tests.scenario.study.sweep_runs import (
+    OF_P1,
+    WAIT,
+    measured,
+    planned,
+    results_with,
+)
 
 from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures
-from fencepost.analysis.report.figures.one_table import brief
+from fencepost.analysis.report.figures.one_table import brief, fitted
 from fencepost.analysis.report.figures.table import Row, Table
-from fencepost.scenario.study.one_table import fitted
-from fencepost.scenario.study.remarks import with_rows
+from fencepost.scenario.study.answer.row_names import with_rows
 
 HARMS = tuple(map(Figure, ("lost", "skipped", "failed", "unknown", "duplicates", "repeated")))
 LONG_NAMES = "max.in.flight.requests.per.connection=1,5", "p1/connections.max.idle.ms=9000"
@@ -18,21 +23,21 @@ LONG_NAMES = "max.in.flight.requests.per.connection=1,5", "p1/connections.max.id
 
 def test_figure_that_is_the_same_in_every_row_becomes_a_sentence_if_the_table_is_too_wide():
     results = measured(planned("acks=1,all"), [{WAIT: 2}, {WAIT: 9}])
-    assert fitted(results.table(), results.plan).lines[0].endswith("  lost")
+    assert fitted(results.answer.table, ()).lines[0].endswith("  lost")
     results = measured(planned("acks=1,all"), [dict.fromkeys(HARMS, 1_000_000_000)] * 2, HARMS)
-    assert "In every row: lost 1,000,000,000; " in fitted(results.table(), results.plan).lines[-3]
+    assert "In every row: lost 1,000,000,000; " in fitted(results.answer.table, ()).lines[-3]
 
 
 def test_unknown_figure_stays_a_column():
     results = results_with(planned("acks=1,all"), [("inconclusive", 0)] * 2)
-    assert "lost" in fitted(results.table(), results.plan).lines[0]
+    assert "lost" in fitted(results.answer.table, ()).lines[0]
 
 
 @pytest.mark.parametrize(("amount", "fits"), [(5, True), (1_000_000, False)])
 def test_headings_wrap_before_the_least_harmful_figures_are_omitted(amount, fits):
     harms = HARMS[:4] if fits else HARMS
     results = measured(planned(*LONG_NAMES), [dict.fromkeys(harms, value) for value in (0, amount)], harms)
-    lines, table = fitted(results.table(), results.plan)
+    lines, table = fitted(results.answer.table, ())
     assert max(map(len, lines)) <= 80 and sum(line.startswith("5 ") for line in lines) == 1
     assert table.columns == list(harms[: len(table.columns)])
     assert (len(table.columns) == len(harms)) == fits == ("--verbose" not in lines[-1] + lines[-2])
@@ -42,13 +47,13 @@ def test_headings_wrap_before_the_least_harmful_figures_are_omitted(amount, fits
 def test_headline_has_two_sentences_and_its_caveat_follows_the_table():
     results = measured(planned("acks=1,all"), [dict.fromkeys(HARMS, value) for value in (3, 0)], HARMS)
     assert results.headline() == "1 of 2 runs lost records, with acks=1. 1 of 2 runs skipped records, with acks=1."
-    assert results.footnotes() == ["With only 1 seed, a difference can be chance."]
+    assert results.answer.findings.notes == ["With only 1 seed, a difference can be chance."]
 
 
 @pytest.mark.parametrize("is_unlimited", [True, False])
 def test_last_line_says_that_no_check_limits_an_outage(is_unlimited):
     sweep = planned("acks=1")
-    (run,) = measured(sweep, [{LOST: 0, OF_P1: 45}]).runs()
+    (run,) = measured(sweep, [{LOST: 0, OF_P1: 45}]).all()
     results = results_with(sweep, [])
     results.add(replace(run, has_unlimited_outage=is_unlimited))
     assert results.closing_line().endswith("No check limits outages.") == is_unlimited
@@ -56,7 +61,7 @@ def test_last_line_says_that_no_check_limits_an_outage(is_unlimited):
 
 def test_last_line_does_not_deny_the_limit_of_another_variant():
     sweep = planned("acks=1,all")
-    limited, unlimited = measured(sweep, [{LOST: 0, OF_P1: 45}] * 2).runs()
+    limited, unlimited = measured(sweep, [{LOST: 0, OF_P1: 45}] * 2).all()
     results = results_with(sweep, [])
     results.add(replace(limited, limits_outages=True))
     results.add(replace(unlimited, has_unlimited_outage=True))
@@ -101,6 +106,8 @@ def test_rebalances_have_a_column_only_if_they_are_checked_or_chosen():
 def test_note_on_many_rows_names_only_the_first_and_the_last():
     results = measured(planned("linger.ms=1,2,3,4,5,6,7"), [{LOST: 0}] * 7)
     (note,) = with_rows(
-        results.table(), results.by_combination(), lambda run: ["slow"] * (run.combination.values != ("1",))
+        results.table(),
+        list(results.by_combination().values()),
+        lambda run: ["slow"] * (run.combination.values != ("1",)),
     )
     assert note == "slow (6 of 7 rows, the first with linger.ms=2 and the last with linger.ms=7)"

@@ -7,22 +7,20 @@ from decimal import Decimal
 from itertools import islice, pairwise
 
 import pytest
-from tests.scenario.study.sweep_runs import DOCUMENT, planned
+from tests.scenario.study.sweep_runs import DOCUMENT, Results, in_rounds, planned
 
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
+from fencepost.analysis.report.measured_checks import Explanation, MeasuredCheck
 from fencepost.api.results import Sweep
 from fencepost.scenario import ScenarioError, make_plan
-from fencepost.scenario.study.combinations import check_stated_sweep, stated_sweep
-from fencepost.scenario.study.page import save_sweep
-from fencepost.scenario.study.plots import plots_of
+from fencepost.scenario.study.formats.plots import plots_of
+from fencepost.scenario.study.outcome import Outcome
 from fencepost.scenario.study.ranges.missing_check import missing_check_problem
-from fencepost.scenario.study.ranges.rounds import run_all
-from fencepost.scenario.study.ranges.search import Answer, next_step
+from fencepost.scenario.study.ranges.search import Windows, next_step
 from fencepost.scenario.study.ranges.values import is_range, parse_range
-from fencepost.scenario.study.results import SweepResults
-from fencepost.scenario.study.runs import MeasuredRun
-from fencepost.scenario.study.summary import sweep_summary
+from fencepost.scenario.study.stated_sweep import stated_sweep
+from fencepost.scenario.study.study import check_stated_sweep
 
 SEEDS = range(1, 21)
 CHECK = "expect=[{id: quick, finally: 'delay(p1) < 200ms'}]"
@@ -30,7 +28,7 @@ CHECK = "expect=[{id: quick, finally: 'delay(p1) < 200ms'}]"
 
 def searched(text, works):
     span, outcomes = parse_range("x", text), {}
-    while not isinstance(step := next_step(span, SEEDS, outcomes), Answer):
+    while not isinstance(step := next_step(span, SEEDS, outcomes), Windows):
         for value, seed in step:
             assert span.low <= value <= span.high and seed not in outcomes.setdefault(value, {})
             outcomes[value][seed] = works(value, seed)
@@ -42,16 +40,13 @@ def swept(works, *vary, bad="different", order=list, limit=None, **options):
 
     def run(combination, seed):
         if works(int(combination.values[-1]), seed, *combination.values[:-1]):
-            return MeasuredRun(combination, seed, "as-expected", Figures({LOST: 0}))
-        checks = {"different": (("quick", "violated"),), "inconclusive": (("quick", "unknown"),)}.get(bad, ())
-        figures = Figures({LOST: 1}, frozenset([LOST]))
-        return MeasuredRun(combination, seed, bad, figures, "a problem", unexpected_checks=checks)
+            return Outcome(combination, seed, "as-expected", Figures({LOST: 0}))
+        outcome = {"different": "violated", "inconclusive": "unknown"}.get(bad)
+        checks = (MeasuredCheck("quick", outcome, Explanation("a problem")),) if outcome else ()
+        return Outcome(combination, seed, bad, Figures({LOST: 1}, frozenset([LOST])), checks)
 
     plan = planned(*vary, "linger.ms=10..1000", overrides=(CHECK,), **options)
-    results = SweepResults(plan, "sim", lambda combination, seed: f"{combination.overrides[-1]} {seed}")
-    for done in islice(run_all(plan, lambda runs: [run(*each) for each in order(runs)]), limit):
-        results.add(done)
-    return results
+    return Results(plan, islice(in_rounds(plan, run, order), limit))
 
 
 @pytest.mark.parametrize(
@@ -176,9 +171,9 @@ def test_headline_and_verdict_state_the_answer(works, headline, closing):
     ],
 )
 def test_page_opens_on_the_threshold_or_inside_the_window(works, lowest, highest):
-    summary = sweep_summary(swept(works))
+    summary = swept(works).page()
     assert lowest <= int(summary["rows"][summary["recommended_row"]]["labels"][0]) <= highest
-    assert sweep_summary(swept(lambda *_: False))["recommended_row"] is None
+    assert swept(lambda *_: False).page()["recommended_row"] is None
 
 
 def test_result_without_a_threshold_gives_and_marks_its_windows():
@@ -186,7 +181,7 @@ def test_result_without_a_threshold_gives_and_marks_its_windows():
     assert "Every check holds with linger.ms=10..190 and 400..1000. With 205, quick fails" in results.headline()
     assert results.closing_line().endswith("the checks hold with linger.ms=10..190 and 400..1000.")
     assert (Sweep(results).thresholds, Sweep(results).windows) == ({"": None}, {"": [("10", "190"), ("400", "1000")]})
-    assert [label for _, label in plots_of(results)[0].thresholds] == ["190", "400"]
+    assert [label for _, label in plots_of(results.answer)[0].thresholds] == ["190", "400"]
 
 
 def test_seed_that_failed_is_tried_on_the_next_value_before_all_the_others():
@@ -203,7 +198,7 @@ def test_whole_ends_have_fractions_between_them_if_the_setting_has(name, has_fra
 
 def test_inconclusive_run_is_no_success():
     assert "quick is inconclusive on 3 of 3" in swept(lambda value, _: value >= 100, bad="inconclusive").headline()
-    assert swept(lambda *_: False, bad="inconclusive").exit_code == 1
+    assert swept(lambda *_: False, bad="inconclusive").answer.exit_code == 1
 
 
 def test_threshold_beside_a_crash_does_not_pass():
@@ -215,9 +210,9 @@ def test_interrupted_search_claims_nothing(missing, tmp_path):
     def works(value, _):
         return value >= 100
 
-    results = swept(works, limit=swept(works).run_count - missing)
-    assert "no answer yet" in save_sweep(results, tmp_path).read_text()
-    assert (results.exit_code, Sweep(results).thresholds) == (3, {"": None})
+    results = swept(works, limit=swept(works).count - missing)
+    assert "no answer yet" in results.save(tmp_path).read_text()
+    assert (results.answer.exit_code, Sweep(results).thresholds) == (3, {"": None})
 
 
 def test_more_seeds_are_all_used_to_confirm():
@@ -235,10 +230,10 @@ def test_each_combination_has_its_own_threshold_and_mark():
     results = swept(lambda value, _, acks: value >= (100 if acks == "1" else 300), "acks=1,all")
     assert Sweep(results).thresholds == {"acks=1": "100", "acks=all": "300"}
     assert results.headline().splitlines()[1].startswith("acks=all: Every check holds from linger.ms=300")
-    (plot,) = plots_of(results)
+    (plot,) = plots_of(results.answer)
     places = {point.text.partition(":")[0]: point.x for series in plot.series for point in series.points}
     assert plot.thresholds == [(places["acks=1, linger.ms=100"], "100"), (places["acks=all, linger.ms=300"], "300")]
-    assert sweep_summary(results)["experiment"]["vary"] == ["acks=1,all", "linger.ms=10..1000"]
+    assert results.page()["experiment"]["vary"] == ["acks=1,all", "linger.ms=10..1000"]
 
 
 def test_each_variant_has_its_own_threshold():

@@ -7,7 +7,17 @@ from dataclasses import replace
 from xml.etree import ElementTree
 
 import pytest
-from tests.scenario.study.sweep_runs import DOCUMENT, OF_P1, OF_R1, STEADY, WAIT, measured, planned, results_with
+from tests.scenario.study.sweep_runs import (
+    DOCUMENT,
+    OF_P1,
+    OF_R1,
+    STEADY,
+    WAIT,
+    measured,
+    planned,
+    results_with,
+    simulated,
+)
 
 from fencepost.analysis.report.csv_rows import write_csv
 from fencepost.analysis.report.figures.definitions import LOST, READ_WAIT, WRITE_WAIT, Figure
@@ -15,14 +25,14 @@ from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.figures.text import table_lines
 from fencepost.analysis.report.remarks import remarks_of
 from fencepost.api.results import Sweep
-from fencepost.cli.runs import sweep_output
+from fencepost.cli.runs import study_command
 from fencepost.cli.runs.single_run import run_and_save
 from fencepost.scenario import ScenarioError, make_plan
 from fencepost.scenario.language.setting_names import full_paths
-from fencepost.scenario.study import plots
 from fencepost.scenario.study.combinations import Combination
-from fencepost.scenario.study.page import notebook_html, save_sweep
-from fencepost.scenario.study.runs import MeasuredRun, simulate
+from fencepost.scenario.study.formats import plots
+from fencepost.scenario.study.formats.files import notebook_html
+from fencepost.scenario.study.outcome import Outcome
 from fencepost.scenario.study.variations import parse_variation
 
 RELEASED_COLUMNS = "variant,seed,verdict,acked,failed,unknown,lost,duplicates,leaderless_s,p50_ms,p99_ms,"
@@ -88,7 +98,6 @@ def test_set_takes_top_level_keys_and_corrects_a_misspelled_part():
         (["acks=1,7"], {}, "with clients/p1/acks=7"),
         (["ackz=1"], {}, "did you mean"),
         (["seed=1,2"], {}, "number of seeds"),
-        (["compression.type=lz4"], {}, "could mean"),
         (["latency=1ms"], {"overrides": ("cluster/network/latency=1ms",)}, "could mean"),
         (["*=1"], {}, "matches every setting"),
         (["x*/acks=1"], {}, "no setting"),
@@ -105,7 +114,7 @@ def test_bad_sweep_is_rejected_before_any_run(vary, options, message):
 
 @pytest.mark.thorough
 def test_variant_runs_with_given_seed():
-    first, slower = (simulate(DOCUMENT, Combination(variant, (), ()), 3) for variant in (None, "slower"))
+    first, slower = (simulated(DOCUMENT, Combination(variant, (), ()), 3) for variant in (None, "slower"))
     figures = first.figures.by_name()
     assert (first.verdict, first.seed, figures["acked"], slower.figures.by_name()["acked"]) == (
         "as-expected",
@@ -120,7 +129,7 @@ def test_table_of_seeds_counts_verdicts_and_shows_ranges_and_medians():
     results = results_with(planned(seeds=3), [("as-expected", 0), ("different", 4), ("as-expected", 0)])
     *_, row, median = table_lines(results.table(), with_medians=True)
     assert "2 passed, 1 failed  0 to 4" in row and median.split() == ["median", "0"]
-    assert results.exit_code == 1
+    assert results.answer.exit_code == 1
 
 
 @pytest.mark.parametrize(
@@ -135,8 +144,8 @@ def test_table_of_seeds_counts_verdicts_and_shows_ranges_and_medians():
 )
 def test_seeds_lead_with_how_often_and_how_much(lost, headline, worst_seed):
     results = results_with(planned(seeds=3), [("as-expected", value) for value in lost])
-    worst = results.worst_run()
-    assert (results.headline(), worst and worst.seed) == (headline, worst_seed)
+    worst = results.answer.most_harmed
+    assert (results.headline(), worst and worst.outcome.seed) == (headline, worst_seed)
 
 
 @pytest.mark.parametrize(
@@ -212,7 +221,10 @@ def test_columns_and_their_note_follow_the_faults_and_what_was_stated(overrides,
     figures = WAIT, STEADY, *map(Figure, ("p99", "duplicates", "window_from", "window_until"))
     values = [dict.fromkeys(figures, amount) for amount in (1, 9)]
     results = measured(planned("acks=1,all", overrides=overrides), values, harmful=())
-    assert (results.table().columns, len(results.notes())) == (columns, STEADY in columns)
+    assert (results.table().columns, len(results.answer.notes_on(results.table().columns))) == (
+        columns,
+        STEADY in columns,
+    )
 
 
 @pytest.mark.parametrize("reads_s", [(45, 45), (0.6, 1.8)])
@@ -240,7 +252,7 @@ def test_checked_terms_show_the_values_that_decided_them():
     )
     overrides = "duration=8s", "steps=[{at: 6s, hold: p1 -> brokers, for: 400ms}]", f"expect=[{checks}]"
     results = results_with(planned(overrides=overrides), [])
-    results.add(simulate(DOCUMENT, results.plan.combinations[0], 1))
+    results.add(simulated(DOCUMENT, results.study.combinations[0], 1))
     shown = {figure.title: results.table().values(figure)[0] for figure in results.table().columns}
     assert shown["final latency(p1, p90)"] < 100 < shown["delay(client:p1)"]
     assert shown["delay(p1) during early"] < 100
@@ -258,7 +270,7 @@ def test_lower_bound_of_zero_is_no_difference_to_a_count():
     failed = Figure("failed")
     results = results_with(planned("acks=1,all", figures=[failed]), [("as-expected", 0)], failed)
     blocked = Figures({failed: 0}, lower_bounds=frozenset([failed]))
-    results.add(MeasuredRun(results.plan.combinations[1], 1, "as-expected", blocked))
+    results.add(Outcome(results.study.combinations[1], 1, "as-expected", blocked))
     assert "Failed sends" not in results.headline()
 
 
@@ -279,7 +291,7 @@ def test_checked_lag_and_consumed_have_columns(command):
 
 def test_plot_files_are_named_by_subject_and_include_figures_that_the_page_omits(tmp_path):
     values = [{WAIT: amount, Figure("wait", "p1", "producer"): amount, Figure("p99"): amount} for amount in (2, 9)]
-    save_sweep(measured(planned("acks=1,all"), values), tmp_path)
+    measured(planned("acks=1,all"), values).save(tmp_path)
     assert {file.name for file in tmp_path.glob("*.svg")} == {
         "wait_s.svg",
         "wait_s-p1.svg",
@@ -313,26 +325,26 @@ def test_figure_outside_the_table_is_plotted_only_if_no_column_changes(lost, plo
     values = [{LOST: 0, Figure("p50"): 100}, {LOST: lost, Figure("p50"): 900}]
     results = measured(planned("acks=1,all"), values)
     assert Figure("p50") not in results.table().columns
-    assert [plot.figure for plot in plots.plots_of(results)] == [plotted]
+    assert [plot.figure for plot in plots.plots_of(results.answer)] == [plotted]
 
 
 def test_chosen_figures_get_no_other_plot():
     values = [{LOST: 0, Figure("p50"): p50} for p50 in (100, 900)]
-    assert not plots.plots_of(measured(planned("acks=1,all", figures=[LOST]), values))
+    assert not plots.plots_of(measured(planned("acks=1,all", figures=[LOST]), values).answer)
 
 
 def test_figure_that_is_always_zero_has_no_plot(tmp_path):
     backlogs = Figure("pending"), Figure("pending", "r1", "consumer"), Figure("pending", "p1", "producer")
     results = measured(planned("acks=1,all"), [dict.fromkeys(backlogs, 0)] * 2)
-    assert "pending" not in save_sweep(results, tmp_path).read_text()
+    assert "pending" not in results.save(tmp_path).read_text()
     assert list(tmp_path.glob("*.svg")) == []
 
 
 def test_equal_columns_have_one_plot_and_a_file_each(tmp_path):
     harms = LOST, Figure("skipped")
     results = measured(planned("acks=1,all"), [dict.fromkeys(harms, amount) for amount in (4, 0)], harms)
-    assert [plot.figure for plot in plots.plots_of(results)] == [LOST]
-    save_sweep(results, tmp_path)
+    assert [plot.figure for plot in plots.plots_of(results.answer)] == [LOST]
+    results.save(tmp_path)
     assert {file.name for file in tmp_path.glob("*.svg")} == {"lost.svg", "skipped.svg"}
 
 
@@ -347,28 +359,28 @@ def test_figures_of_a_blocked_producer_are_lower_bounds(command):
 
 def test_sweep_without_clients_leads_with_the_controllers():
     results, values = results_with(planned(), []), {LOST: 0, Figure("acked"): 0, Figure("inactive"): 0.312}
-    results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", Figures(values)))
+    results.add(Outcome(*next(iter(results.study.runs())), "as-expected", Figures(values)))
     assert results.headline() == "The cluster had no active controller for 312 ms."
 
 
 def test_sweep_does_not_deny_a_loss_in_overtime():
     results, figures = results_with(planned(), []), Figures({LOST: 0, Figure("acked"): 9})
-    results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", figures, has_lost_in_overtime=True))
+    results.add(Outcome(*next(iter(results.study.runs())), "as-expected", figures, has_lost_in_overtime=True))
     assert "lost probes that were sent after the duration" in results.headline()
     assert "No acknowledged record was lost" not in results.headline()
 
 
 def test_sweep_without_acknowledged_records_does_not_claim_that_they_survived():
     results = results_with(planned(), [])
-    results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", Figures({LOST: 0, Figure("acked"): 0})))
+    results.add(Outcome(*next(iter(results.study.runs())), "as-expected", Figures({LOST: 0, Figure("acked"): 0})))
     assert results.headline() == "No record was acknowledged in the only seed tried."
 
 
 @pytest.mark.thorough
 def test_pages_say_what_each_time_means(tmp_path):
     results, times = results_with(planned(), []), {Figure("unwritable"): 9, WAIT: 3, OF_P1: 3}
-    results.add(MeasuredRun(*next(iter(results.plan.runs())), "as-expected", Figures(times, frozenset(times))))
-    for page in (save_sweep(results, tmp_path).read_text(), notebook_html(results)):
+    results.add(Outcome(*next(iter(results.study.runs())), "as-expected", Figures(times, frozenset(times))))
+    for page in (results.save(tmp_path).read_text(), notebook_html(results.answer)):
         assert "Total outage: writes made no progress" in page and "Wait: one record" in page
 
 
@@ -382,8 +394,8 @@ def test_each_variant_has_its_own_distribution():
 
 def test_one_lost_record_is_worse_than_a_long_wait():
     results = results_with(planned(seeds=2), [("as-expected", 60)], Figure("wait"))
-    results.add(replace(results.runs()[0], seed=2, figures=Figures({LOST: 1}, frozenset([LOST]))))
-    assert results.worst_run().seed == 2
+    results.add(replace(results.all()[0], seed=2, figures=Figures({LOST: 1}, frozenset([LOST]))))
+    assert results.answer.worst.seed == 2
 
 
 @pytest.mark.parametrize(
@@ -399,7 +411,7 @@ def test_one_lost_record_is_worse_than_a_long_wait():
 )
 def test_seeds_that_all_pass_at_the_same_moments_say_so(verdicts, overrides, has_hint):
     results = results_with(planned(seeds=len(verdicts), overrides=overrides), [(verdict, 0) for verdict in verdicts])
-    assert ("step-jitter" in notebook_html(results)) == has_hint
+    assert ("step-jitter" in notebook_html(results.answer)) == has_hint
 
 
 @pytest.mark.thorough
@@ -419,12 +431,12 @@ def test_jitter_that_moves_no_step_has_a_warning(command):
 )
 def test_warning_appears_once_with_its_rows(has_warning, rows, tmp_path):
     results = results_with(planned("acks=1,all", "linger.ms=0,9", seeds=2), [])
-    for combination, seed in results.plan.runs():
+    for combination, seed in results.study.runs():
         warnings = ("<b> is ignored",) if has_warning(*combination.values, seed) else ()
-        results.add(MeasuredRun(combination, seed, "as-expected", remarks=tuple(remarks_of("ignored", warnings))))
+        results.add(Outcome(combination, seed, "as-expected", remarks=tuple(remarks_of("ignored", warnings))))
     assert Sweep(results).warnings == [f"<b> is ignored ({rows})"]
     assert repr(Sweep(results)).count("is ignored") == 1
-    for page in (save_sweep(results, tmp_path).read_text(), notebook_html(results)):
+    for page in (results.save(tmp_path).read_text(), notebook_html(results.answer)):
         assert page.count(f"&lt;b&gt; is ignored ({rows})") == 1
 
 
@@ -448,7 +460,7 @@ def test_crashed_and_inconclusive_runs_are_never_zero():
     outcomes = [("as-expected", 0), ("crashed", None), ("inconclusive", 0), ("as-expected", 9)]
     results = results_with(planned("linger.ms=1,2,3,4,5"), outcomes)
     assert [row.cell(LOST) for row in results.table().rows] == ["0", "?", "?", "9", "-"]
-    ((series,),) = (plot.series for plot in plots.plots_of(results))
+    ((series,),) = (plot.series for plot in plots.plots_of(results.answer))
     assert [point.heights is None and point.has_unknown for point in series.points] == [False, True, True, False]
     assert "L" not in series.path
     assert results.closing_line() == "INCONCLUSIVE: 2 of 5 runs ended as expected. 1 crashed. 1 did not finish."
@@ -464,7 +476,7 @@ def test_crashed_and_inconclusive_runs_are_never_zero():
     ],
 )
 def test_inconclusive_run_keeps_its_zeros_unless_a_fault_missed(override, lost):
-    run = simulate(DOCUMENT, Combination(None, (), (override,)), 1)
+    run = simulated(DOCUMENT, Combination(None, (), (override,)), 1)
     assert (run.verdict, run.conclusive_figures.values[LOST]) == ("inconclusive", lost)
 
 
@@ -472,7 +484,7 @@ def test_inconclusive_run_keeps_its_zeros_unless_a_fault_missed(override, lost):
 @pytest.mark.parametrize("values", [(-2, -1), (-1, 0), (-1, 3), (1, 3)])
 def test_axis_spans_zero_and_every_value(kind, values):
     outcomes = [("as-expected", value) for value in values]
-    (plot,) = plots.plots_of(results_with(planned("linger.ms=1,2"), outcomes, Figure(kind, "lowest term")))
+    (plot,) = plots.plots_of(results_with(planned("linger.ms=1,2"), outcomes, Figure(kind, "lowest term")).answer)
     low, high = (point.heights[1] for point in plot.series[0].points)
     assert plots.TOP <= high < low <= plots.BOTTOM
     assert "0" in [label for _, label in plot.y_ticks]
@@ -480,7 +492,7 @@ def test_axis_spans_zero_and_every_value(kind, values):
 
 def test_point_has_the_range_of_its_seeds_and_replays_the_median():
     results = results_with(planned("latency=1s,250ms,500ms", seeds=3), [("as-expected", value) for value in range(9)])
-    (plot,) = plots.plots_of(results)
+    (plot,) = plots.plots_of(results.answer)
     first, second, last = plot.series[0].points
     assert last.x - second.x == pytest.approx(2 * (second.x - first.x), abs=0.2)
     heights = {label: height for height, label in plot.y_ticks}
@@ -492,7 +504,7 @@ def test_users_text_stays_text_in_pages_plots_and_file_names(tmp_path):
     name = "../<script>&"
     outcomes = [("as-expected", 1), ("as-expected", 5)]
     results = results_with(planned(f"clients/r1/group={name},b"), outcomes, Figure("wait", name, "group"))
-    assert "<script>" not in save_sweep(results, tmp_path).read_text() + notebook_html(results)
+    assert "<script>" not in results.save(tmp_path).read_text() + notebook_html(results.answer)
     assert name in "".join(ElementTree.parse(tmp_path / "wait_s-group-script.svg").getroot().itertext())
 
 
@@ -524,13 +536,13 @@ def test_interrupt_keeps_the_finished_rows(command, monkeypatch):
         if done == 1:
             raise KeyboardInterrupt
 
-    monkeypatch.setattr(sweep_output, "draw_progress", interrupt)
+    monkeypatch.setattr(study_command, "draw_progress", interrupt)
     done = command("--vary=acks=1,all", "--json", "--no-report")
     assert done.exit_code and json.loads(done.stdout)["acks"] == 1
 
 
 def test_crash_is_a_row_without_figures(command, monkeypatch):
-    monkeypatch.setattr("fencepost.scenario.run.backends.trial.run_in_simulation", lambda *_, **__: 1 / 0)
+    monkeypatch.setattr("fencepost.scenario.study.running.run_in_simulation", lambda *_, **__: 1 / 0)
     done = command("--seeds=2", "--csv")
     assert done.exit_code == 4 and ",2,crashed,,,,,,,,,ZeroDivisionError" in done.stdout
 

@@ -12,6 +12,7 @@ import sys
 from urllib.parse import quote, quote_plus
 
 import pytest
+from tests.scenario.study.sweep_runs import planned
 
 from fencepost.base.plain_text import shown
 from fencepost.cli.experiments.setting_flags import repeatable_flags
@@ -27,7 +28,7 @@ from fencepost.scenario.language.programs.secret_values import (
     with_secrets,
     without_secrets,
 )
-from fencepost.scenario.study.combinations import plan_sweep
+from fencepost.scenario.study.study import StudyRequest, plan_study
 from fencepost.scenario.study.variations import parse_variation
 from fencepost.service.processes.logs import LogReader
 from fencepost.service.processes.masking import Mask
@@ -304,7 +305,7 @@ def test_variants_and_sweeps_name_no_credential():
     }
     plan = make_plan(document, "other")
     variations = [parse_variation(f"TOKEN={TOKEN},{PASSWORD}"), parse_variation("MODE=read_committed,fast")]
-    sweep = plan_sweep(document, variations, range(1))
+    sweep = plan_study(StudyRequest(document=document, variations=variations, checks_backends=False))
     assert "example" not in str([plan.changes, plan.varied, sweep.variations, without_secrets(document)])
     assert sweep.combinations[2].values == ("secret 2", "read_committed")
     assert f"clients/app/env/TOKEN={PASSWORD}" in sweep.combinations[2].overrides
@@ -416,7 +417,7 @@ def test_password_of_the_brokers_is_saved_as_a_variable(monkeypatch):
     variants = {"other": {"patch": {"cluster": {"config": {"ssl.key.password": TOKEN}}}}}
     document = {"lab": "v2", "name": "shop", "duration": "1s", "cluster": {"config": config}, "variants": variants}
     plan = make_plan(document, "other")
-    sweep = plan_sweep(document, [parse_variation(f"ssl.key.password={TOKEN},{PASSWORD}")], range(1))
+    sweep = planned(f"ssl.key.password={TOKEN},{PASSWORD}", document=document, checks_backends=False)
     flags = repeatable_flags({"broker_config": [f"ssl.key.password={PASSWORD}"]}, str)
     overrides = [f"ssl.key.password={TOKEN}", f"cluster={{config: {{ssl.key.password: {TOKEN}}}}}"]
     shown_texts = [plan.changes, plan.varied, sweep.variations, flags, *map(saved_override, overrides)]

@@ -18,8 +18,8 @@ Import `junit` and `html.page` directly. They are not imported here, because man
 from fencepost.analysis.report.comparison import Difference, comparison_text, differences
 from fencepost.analysis.report.result import (
     Anomaly,
+    CheckOutcome,
     CheckResult,
-    Outcome,
     RecordStory,
     RunResult,
     TopicResult,
@@ -30,15 +30,14 @@ from fencepost.analysis.report.result import (
 from fencepost.analysis.report.story import build_story
 from fencepost.analysis.report.terminal import terminal_text
 from fencepost.analysis.report.unacknowledged import given_up
-from fencepost.analysis.report.variants import variants_text
 from fencepost.analysis.verdicts import EXIT_CODES
 
 __all__ = [
     "EXIT_CODES",
     "Anomaly",
+    "CheckOutcome",
     "CheckResult",
     "Difference",
-    "Outcome",
     "RecordStory",
     "RunResult",
     "TopicResult",
@@ -49,6 +48,5 @@ __all__ = [
     "differences",
     "given_up",
     "terminal_text",
-    "variants_text",
     "verdict_of",
 ]

@@ -15,7 +15,7 @@ from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.figures.table import Row, table_of
 from fencepost.analysis.report.figures.text import side_by_side
 from fencepost.analysis.report.result import CheckResult, RunResult
-from fencepost.analysis.report.variants import verdict_label
+from fencepost.analysis.report.terminal import verdict_label
 
 _UNSEEN = "not seen"
 _UNLISTED = "not violated"

@@ -61,16 +61,24 @@ def junit_document(name: str, suites: Sequence[Suite]) -> str:
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + ElementTree.tostring(root, encoding="unicode") + "\n"
 
 
-def junit_xml(results: Sequence[RunResult]) -> str:
-    """Return one document for the runs of one command: a test suite per variant, and a test case per check."""
-    return junit_document(results[0].scenario if results else "fencepost", [_suite(result) for result in results])
+def junit_xml(results: Sequence[RunResult], unfinished: Sequence[tuple[str | None, str]] = ()) -> str:
+    """Return one document for the runs of one command: a test suite per variant, and a test case per check.
+
+    `unfinished` has each variant that crashed or did not run, with the reason.
+    """
+    scenario = results[0].scenario if results else "fencepost"
+    errors = [Suite(_name(scenario, variant), [Case("run", "error", why)], 0) for variant, why in unfinished]
+    return junit_document(scenario, [*map(_suite, results), *errors])
+
+
+def _name(scenario: str, variant: str | None) -> str:
+    return scenario if variant is None else f"{scenario}[{variant}]"
 
 
 def _suite(result: RunResult) -> Suite:
-    name = result.scenario if result.variant is None else f"{result.scenario}[{result.variant}]"
     properties = {key: getattr(result, key) for key in ("seed", "target", "verdict", "replay", "trace_hash")}
     cases = [_case(check, result.replay) for check in result.checks]
-    return Suite(name, cases, result.wall_s, properties, result.remarks_beside_checks)
+    return Suite(_name(result.scenario, result.variant), cases, result.wall_s, properties, result.remarks_beside_checks)
 
 
 def _case(check: CheckResult, replay: str) -> Case:

@@ -31,7 +31,7 @@ Kind = Literal[
 ]
 
 NOT_IN_TEXT: frozenset[Kind] = frozenset({"untried"})
-"""An unreached limit matters only to a sweep that varies it, which is then inconclusive and says why."""
+"""An unreached limit matters only if `--set` or `--vary` changed it. The run is then inconclusive, and says why."""
 
 NOT_IN_EXPLORE: frozenset[Kind] = NOT_IN_TEXT.union(
     ("unfired", "missed", "duration", "repeats", "overlap", "throughput")

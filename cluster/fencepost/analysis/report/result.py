@@ -25,7 +25,7 @@ from fencepost.analysis.report.timeline import Timeline
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.base.json_objects import JsonFields
 
-Outcome = Literal["holds", "violated", "unknown"]
+CheckOutcome = Literal["holds", "violated", "unknown"]
 Verdict = Literal["as-expected", "different", "inconclusive"]
 
 
@@ -78,7 +78,7 @@ class CheckResult:
     id: str
     kind: str
     statement: str
-    outcome: Outcome
+    outcome: CheckOutcome
     expected: str
     detail: str = ""
     violations: tuple[str, ...] = ()

@@ -16,6 +16,7 @@ from fencepost.analysis.outcomes.counts import ShareGroupRecords
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report import harm
 from fencepost.analysis.report.account_text import account_lines
+from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.definitions import DEFINITIONS
 from fencepost.analysis.report.lanes import lane_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
@@ -25,6 +26,9 @@ from fencepost.analysis.report.result import Anomaly, CheckResult, ProvenFact, R
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.analysis.verdicts import BY_NAME, FAIL, PASS, VerdictWords, worst
 from fencepost.analysis.wording import count, listed
+
+AS_WRITTEN = "as written"
+"""The name of the run without a variant."""
 
 REPLAY_PREFIX = "  replay: "
 WHY_PREFIX = "  why:    "
@@ -228,21 +232,26 @@ def record_sentences(result: RunResult, *, verbose: bool = False, is_brief: bool
 def closing_line(results: Sequence[RunResult]) -> str:
     """Return the last line of a command that showed one or more runs."""
     verdicts = [BY_NAME[result.verdict] for result in results]
-    if len(results) != 1:
-        return closing_line_of_several(verdicts, sum(bool(unchecked_loss(result)) for result in results))
-    result, verdict = results[0], verdicts[0]
-    is_unlimited = verdict is PASS and has_unlimited_outage(result)
-    notes = [unchecked_loss(result), "None of them limits outages." if is_unlimited else ""]
-    scope = _OWN_TOPICS_ONLY if verdict is PASS and result.checked_topics else ""
-    return verdict.closing_line(f"{checks_text(result)}{scope}. {next(filter(None, notes), '')}".rstrip())
+    if len(results) == 1:
+        return verdicts[0].closing_line(reason_of_run(results[0]))
+    with_loss = sum(bool(unchecked_loss(result)) for result in results)
+    return worst(verdicts).closing_line(reason_of_runs(verdicts, with_loss))
 
 
-def closing_line_of_several(verdicts: Sequence[VerdictWords], with_loss: int) -> str:
-    """Return that line for several runs, of which `with_loss` have an `unchecked_loss`."""
+def reason_of_run(result: RunResult) -> str:
+    """Return what follows the verdict of one run."""
+    is_pass = result.verdict == PASS.run
+    notes = [unchecked_loss(result), "None of them limits outages." if is_pass and has_unlimited_outage(result) else ""]
+    scope = _OWN_TOPICS_ONLY if is_pass and result.checked_topics else ""
+    return f"{checks_text(result)}{scope}. {next(filter(None, notes), '')}".rstrip()
+
+
+def reason_of_runs(verdicts: Sequence[VerdictWords], with_loss: int) -> str:
+    """Return what follows the verdict of several runs, of which `with_loss` have an `unchecked_loss`."""
     verdict = worst(verdicts)
     outcome = {PASS: "went as expected", FAIL: "did not go as expected"}.get(verdict, "could not be decided")
     note = f" {with_loss} of them lost or skipped records." if with_loss and verdict is PASS else ""
-    return verdict.closing_line(f"{verdicts.count(verdict)} of {count(len(verdicts), 'run')} {outcome}.{note}")
+    return f"{verdicts.count(verdict)} of {count(len(verdicts), 'run')} {outcome}.{note}"
 
 
 def unchecked_loss(result: RunResult) -> str:
@@ -259,6 +268,22 @@ def has_unlimited_outage(result: RunResult) -> bool:
 def fails_on_purpose(result: RunResult) -> bool:
     """Whether a check was violated, as its scenario expects."""
     return any(check.is_failure and check.expected == "violated" for check in result.checks)
+
+
+def verdict_label(result: RunResult) -> str:
+    """Return a run's verdict for a table. A pass says so if it lost records, or had another fault than stated."""
+    if result.verdict != PASS.run:
+        return BY_NAME[result.verdict].label
+    if fails_on_purpose(result):
+        return "failed as expected"
+    durations = [duration for duration in result.fault_durations if not duration.is_tried]
+    remarks = ["loss permitted"] if harm.has_loss(result) else []
+    remarks += dict.fromkeys(
+        "fault cut short" if duration.is_cut_short else "fault prolonged" for duration in durations
+    )
+    changed = [change.partition("=")[0] for change in result.changes]
+    label = "not tried" if any(is_among(duration.path, changed) for duration in durations) else PASS.label
+    return f"{label} ({', '.join(remarks)})" if remarks else label
 
 
 def checks_text(result: RunResult) -> str:

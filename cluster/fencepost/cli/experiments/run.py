@@ -7,8 +7,11 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import product
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, cast
+from typing import TYPE_CHECKING, Annotated, Any, cast
 
 import typer
 
@@ -34,8 +37,9 @@ from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.runtime.collector import keep_existing_objects
 
 if TYPE_CHECKING:
-    from fencepost.scenario import Document, World
-    from fencepost.scenario.study.failure_cases import ChosenFailures
+    from fencepost.cli.runs.study_output import StudyOutput
+    from fencepost.scenario import Plan, World
+    from fencepost.scenario.study.study import Study, StudyRequest
 
 _EXAMPLE = "fencepost run demo --variant acks-1 --why"
 _EPILOG = f"{WHICH_COMMAND}\n\nExit codes: 0 as expected, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
@@ -96,7 +100,7 @@ def run(
         ),
     ] = None,
     sweep: Annotated[bool, typer.Option("--sweep", help="Run the sweep that the scenario states.")] = False,
-    as_csv: Annotated[bool, typer.Option("--csv", help="With --seeds or a sweep: one CSV row per run.")] = False,
+    as_csv: Annotated[bool, typer.Option("--csv", help="Print one CSV row for each of several runs.")] = False,
     records: Annotated[
         Path | None,
         typer.Option(metavar="FILE", dir_okay=False, help="Write each record's times and outcome as CSV."),
@@ -115,7 +119,7 @@ def run(
         int | None, typer.Option(help="Simulate at most this many runs at once. Default: by core count.", min=1)
     ] = None,
     scheduler: Annotated[
-        str, typer.Option(metavar="ADDRESS", help="Run seeds, a sweep or --why on the workers of this Dask scheduler.")
+        str, typer.Option(metavar="ADDRESS", help="Simulate on the workers of this Dask scheduler.")
     ] = "",
     override: SetOption = None,
     verbose: Annotated[bool, typer.Option("--verbose", "-v", help="Print every check, variant and figure.")] = False,
@@ -125,170 +129,163 @@ def run(
         Path | None, typer.Option(metavar="DIR", file_okay=False, help="Save the run here, not in runs/NAME/TIME-SEED.")
     ] = None,
     no_report: Annotated[bool, typer.Option("--no-report", help="Do not save the run.")] = False,
-    ui: Annotated[bool, typer.Option("--ui", help="Open the run in the web UI afterwards.")] = False,
+    ui: Annotated[bool, typer.Option("--ui", help="Open the result in the web UI afterwards.")] = False,
 ) -> None:
     """Run a scenario, undo its faults, and look for lost records."""
-    from fencepost.cli.runs.run_request import RunRequest
-    from fencepost.scenario import ScenarioError, make_all_plans, make_plan
-    from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
+    from fencepost.cli.runs.launcher import Place
+    from fencepost.cli.runs.study_command import OutputFiles, StudyCommand
+    from fencepost.scenario import ScenarioError
+    from fencepost.scenario.study.running import Workers
+    from fencepost.scenario.study.study import StudyRequest, cases_of, plan_study
+    from fencepost.scenario.study.variations import parse_variation
 
     if (folder := saved_run_folder(file)) is not None:
         file = folder / "scenario.yaml"
-    default_backend = "local" if name else "sim"
-    backends = _backends(default_backend if on is None else on)
-    is_sweep, has_backends = bool(vary) or sweep, len(backends) > 1
-    overrides = tuple(override or ())
-    try:
-        document = load(file)
-        failures = _chosen_failures(document, variant, overrides, backends, vary or (), is_stated_sweep=sweep)
-    except ScenarioError as error:
-        exit_with_problems(file, error.problems, (*overrides, *(vary or ())))
-    has_one_answer = failures is not None and not (is_sweep or as_csv or has_backends)
-    has_seeds = seeds is not None and not (why or is_sweep or has_one_answer)
-    is_batch = has_seeds or is_sweep or (failures is not None and as_csv)
-    is_real = backends != ("sim",)
-    for is_misused, message in (
+    backends = _backends(("local" if name else "sim") if on is None else on)
+    has_backends, has_values = len(backends) > 1, bool(vary) or sweep
+    _reject_first(
         (no_report and report is not None, "--report and --no-report are mutually exclusive."),
-        (ui and (no_report or has_seeds), "--ui needs a saved run: omit --no-report and --seeds."),
-        (has_seeds and (report is not None or has_backends), "--seeds runs on one backend and saves no report."),
-        (why and (all_variants or as_csv), "--why explains one run: omit --all-variants and --csv."),
+        (all_variants and variant is not None, "--variant and --all-variants are mutually exclusive."),
+        (ui and no_report, "--ui needs a saved run: omit --no-report."),
+        (why and as_csv, "--why prints no rows: omit --csv."),
         (why and seeds is not None and seeds < 3, "--why needs at least 3 seeds to tell an effect from chance."),
         (not why and (budget or save_variants), "--budget and --save-variants require --why."),
-        (as_csv and not is_batch, "--csv requires --seeds or a sweep. For one run's records, use --records FILE."),
-        (is_sweep and (why or ui), "--why and --ui are for one run: choose its values with --set."),
-        (is_sweep and has_backends, "A sweep runs on one backend: choose it with --on."),
-        (records and (is_batch or all_variants or has_backends), "--records is for one run: replay the one you want."),
-        (records and failures, "--records is for one run: choose a case with --variant."),
-        (has_one_answer and is_real and seeds and (report or ui), "--seeds on a real cluster saves no report."),
-        (scheduler and not (is_batch or why or has_one_answer), "--scheduler requires --seeds, a sweep or --why."),
+        (
+            has_backends and (has_values or seeds or as_csv),
+            "Backends are compared on single runs: choose one with --on.",
+        ),
         (scheduler and backends != ("sim",), "--scheduler runs simulations: leave out --on."),
         (scheduler and jobs, "--jobs cannot be combined with --scheduler: Dask workers set their own concurrency."),
-        (all_variants and variant is not None, "--variant and --all-variants are mutually exclusive."),
         (command_config is not None and not bootstrap, "--command-config requires --bootstrap-server."),
         (bootstrap and "kafka" not in backends, "--bootstrap-server requires --on kafka."),
         (name and backends not in (("local",), ("docker",)), "--name chooses the cluster: omit --on."),
-        (ui and has_backends, "--ui shows one run: choose one backend with --on."),
-    ):
-        if is_misused:
-            raise typer.BadParameter(message)
-    prepare()
-    _warn_of_repeats(overrides)
+    )
+    overrides = tuple(override or ())
     try:
-        if failures is not None:
-            plans = failures.plans
-        else:
-            plans = make_all_plans(document, overrides) if all_variants else [make_plan(document, variant, overrides)]
-        stated = plans[0].scenario.sweep
-        if sweep and stated and stated.variants and variant is None and not all_variants:
-            plans = [make_plan(document, variant, overrides) for variant in dict.fromkeys(stated.variants)]
-        if (records or scheduler) and any(plan.programs for plan in plans):
+        request = StudyRequest(
+            document=load(file),
+            variant=variant,
+            has_all_variants=all_variants,
+            overrides=overrides,
+            variations=list(map(parse_variation, vary or ())),
+            has_stated_sweep=sweep,
+            seed=seed,
+            seeds=None if why else seeds,
+            backends=backends,
+            checks_backends=not (name or bootstrap),
+        )
+        prepare()
+        _warn_of_repeats(overrides)
+        cases = cases_of(request)
+        has_programs = any(plan.programs for plan in cases.plans)
+        if (records or scheduler) and has_programs:
             raise typer.BadParameter("--records and --scheduler need built-in clients, but the scenario runs programs.")
         if records or report or summary:
-            note_inputs(plans, command_config)
-        if stated and not (is_sweep or overrides):
+            note_inputs(cases.plans, command_config)
+        if cases.plans[0].scenario.sweep and not (has_values or overrides):
             typer.echo("The scenario states a sweep, which --sweep runs.", err=True)
         explain = None
         if why:
             from fencepost.cli.runs.why_output import WhyRequest
             from fencepost.scenario.why.experiment import require_simulation
 
-            require_simulation(plans[0], backends)
-            explain = WhyRequest(
-                seeds, budget, jobs, scheduler, save_variants, as_json=as_json, verbose=verbose
-            ).explain
-        if on is None and any(plan.programs for plan in plans):
-            backends = ("local",)
-        plans = [with_consent(plan, backends, allow_exec=allow_exec, port=port) for plan in plans]
+            require_simulation(cases.plans[0], backends)
+            options = WhyRequest(seeds, budget, jobs, scheduler, save_variants, as_json=as_json, verbose=verbose)
+            explain = options.explain
+        if on is None and has_programs:
+            request = replace(request, backends=("local",))
+        plans = [with_consent(plan, request.backends, allow_exec=allow_exec, port=port) for plan in cases.plans]
         starts_kafka = "kafka" in backends and not bootstrap
         kafka = kafka_directory(kafka, fetch_kafka, starts_kafka=starts_kafka)
-        needs_version = has_backends or any(plan.scenario.cluster.version for plan in plans)
-        if starts_kafka and needs_version and (as_kafka := version_overrides(kafka, plans)):
-            overrides += as_kafka
-            plans = [in_place_of(plan, make_plan(document, plan.variant, overrides)) for plan in plans]
-        request = RunRequest(
-            file,
-            document,
-            overrides,
-            plans,
-            backends,
-            seed,
-            image,
-            kafka,
-            bootstrap,
-            command_config,
-            jobs,
-            records,
-            name,
-            summary,
-            all_variants,
-            save_variants,
-            None if failures is None else ["--variant", variant] if variant else [],
+        if starts_kafka and (has_backends or any(plan.scenario.cluster.version for plan in plans)):
+            request, plans = _with_version_of(kafka, request, plans)
+        study = plan_study(request, replace(cases, plans=plans))
+        _reject_first(
+            (records and study.has_failures, "--records is for one run: choose a case with --variant."),
+            (records and not study.is_single_run, "--records is for one run: replay the one you want."),
+            (as_csv and study.is_single_run, "--csv requires several runs. For one run's records, use --records FILE."),
+            (scheduler and study.is_single_run and not why, "--scheduler requires several runs, or --why."),
         )
-        failure_seeds = None if failures is None else 1 if is_real else FAILURE_SEEDS
-        if is_batch:
-            from fencepost.cli.runs.sweep_output import SweepRequest
-
-            batch = SweepRequest(
-                request=request,
-                vary=vary or (),
-                is_stated=sweep,
-                seeds=seeds or (None if sweep else failure_seeds),
-                scheduler=scheduler,
-                as_json=as_json,
-                as_csv=as_csv,
-                verbose=verbose,
-                is_saved=is_sweep and not no_report,
-                folder=report,
-            )
-            raise typer.Exit(batch.run())
+        if bootstrap:
+            _require_own_cluster(study)
+        place = Place(
+            file=file, image=image, kafka=kafka, bootstrap=bootstrap, command_config=command_config, cluster=name
+        )
+        study = replace(study, replay=partial(place.replay, plans))
+        is_report_wanted = ui or report is not None
+        has_report_by_default = has_values or not (study.is_sweep or as_csv)
         keep_existing_objects()
-        request.require_backends()
-        saved = request.prepare_outputs(report, is_saved=not (no_report or (has_one_answer and is_real and seeds)))
-        if failures is not None and has_one_answer:
-            from fencepost.cli.runs.failures_output import FailuresRequest
-
-            code = FailuresRequest(
-                request=request,
-                chosen=failures,
-                seeds=(None if why else seeds) or failure_seeds or 1,
-                scheduler=scheduler,
-                as_json=as_json,
-                verbose=verbose,
-                saves_every_row=ui or report is not None,
-                explain=explain,
-            ).run(saved)
-        else:
-            code = request.run(saved, as_json=as_json, verbose=verbose, compares_variants=all_variants, explain=explain)
+        command = StudyCommand(
+            request=request,
+            study=study,
+            place=place,
+            workers=Workers(jobs, scheduler),
+            output=_output(request, study, as_json=as_json, as_csv=as_csv, verbose=verbose),
+            files=OutputFiles(
+                has_report=is_report_wanted or (has_report_by_default and not no_report),
+                folder=report,
+                saves_every_row=is_report_wanted or not study.has_failures,
+                records=records,
+                summary=summary,
+                variants=save_variants,
+            ),
+            explain=explain,
+        )
+        code = command.run()
     except ScenarioError as error:
         exit_with_problems(file, error.problems, (*overrides, *(vary or ())))
-    if ui and saved is not None and saved.newest is not None:
+    if ui and command.report is not None:
         from fencepost.cli.clusters.ui import serve_page
 
-        serve_page({"run": str(saved.place if len(plans) > 1 else saved.newest)})
+        serve_page({"run": str(command.report)})
     raise typer.Exit(code)
 
 
-def _chosen_failures(
-    document: Document,
-    variant: str | None,
-    overrides: tuple[str, ...],
-    backends: Sequence[World],
-    vary: Sequence[str],
-    *,
-    is_stated_sweep: bool,
-) -> ChosenFailures | None:
-    """Return the standard failures to run, if the command is about all of them or about one kind."""
+def _reject_first(*misuses: tuple[object, str]) -> None:
+    for is_misused, message in misuses:
+        if is_misused:
+            raise typer.BadParameter(message)
+
+
+def _with_version_of(kafka: Path | None, request: StudyRequest, plans: list[Plan]) -> tuple[StudyRequest, list[Plan]]:
+    """Give the scenario the version of the installation of Apache Kafka, if it has another."""
     from fencepost.scenario import make_plan
-    from fencepost.scenario.language.planning.planner import has_failures
 
-    if not has_failures(document, overrides):
-        return None
-    from fencepost.scenario.study.combinations import stated_sweep
-    from fencepost.scenario.study.failure_cases import choose_failures
-    from fencepost.scenario.study.variations import parse_variation
+    if not (as_kafka := version_overrides(kafka, plans)):
+        return request, plans
+    request = replace(request, overrides=request.overrides + as_kafka)
+    return request, [in_place_of(plan, make_plan(request.document, plan.variant, request.overrides)) for plan in plans]
 
-    stated = stated_sweep(make_plan(document, None, overrides)).variations if is_stated_sweep else ()
-    return choose_failures(document, variant, overrides, backends, [*stated, *map(parse_variation, vary)])
+
+def _require_own_cluster(study: Study) -> None:
+    """Raise ScenarioError before the first run if a later one needs what a user's own Kafka cluster lacks."""
+    from fencepost.scenario.run.backends.launch import require_backend
+
+    for plan, backend in product(study.plans, study.backends):
+        require_backend(plan, backend, is_attached=True)
+
+
+def _output(request: StudyRequest, study: Study, *, as_json: bool, as_csv: bool, verbose: bool) -> StudyOutput:
+    """`--json` has a row for each run of a sweep, and the whole result of any other run."""
+    from fencepost.cli.runs.study_output import FailuresOutput, ResultsOutput, RowsOutput, StudyOutput
+
+    options: dict[str, Any] = {"study": study, "as_json": as_json and not as_csv, "verbose": verbose}
+    if as_csv or (as_json and study.is_sweep):
+        return RowsOutput(**options)
+    if len(study.backends) > 1:
+        from fencepost.cli.runs.backends_output import BackendsOutput
+
+        return BackendsOutput(**options, is_own_cluster=not request.checks_backends)
+    if study.is_sweep:
+        return FailuresOutput(**options) if study.has_rows_by_kind else StudyOutput(**options)
+    if any(plan.scenario.imported is None for plan in study.plans):
+        return FailuresOutput(**options) if study.has_failures else ResultsOutput(**options)
+    from fencepost.cli.runs.findings_output import FindingsOutput, ImportedFailuresOutput
+    from fencepost.scenario.run.survival.findings import SurvivalResults
+
+    if study.has_failures:
+        return ImportedFailuresOutput(**options, shows_findings=verbose or request.has_all_variants)
+    return FindingsOutput(**options, survival=SurvivalResults(study.plans[0]))
 
 
 def _warn_of_repeats(overrides: Sequence[str]) -> None:

@@ -91,7 +91,7 @@ def _check_files(plans: Sequence[Plan]) -> None:
 
 def _check_sweep(plan: Plan, backends: Sequence[World]) -> None:
     if plan.scenario.sweep is not None:
-        from fencepost.scenario.study.combinations import check_stated_sweep
+        from fencepost.scenario.study.study import check_stated_sweep
 
         for backend in backends:
             check_stated_sweep(plan, backend)

@@ -398,6 +398,8 @@ class _LessonSession:
         messages = MessageStore() if any(moment.messages for moment in moments) else None
         done = run_and_save("sim", plan, self._seed, command, self._kept, capture=messages.attach if messages else None)
         self.code = worst_exit_code([self.code, EXIT_CODES[done.result.verdict]])
+        if self._kept is not None:
+            self._kept.compare_saved()
         return done, _timeline(plan, done, messages, moments), None if self._kept is None else self._kept.write()
 
     # --- variants ----------------------------------------------------------------------------------

@@ -5,36 +5,36 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.layout import wrapped
-from fencepost.analysis.report.markdown import Failure, MarkdownSummary
 from fencepost.analysis.report.terminal import REPLAY_PREFIX, closing_line, counts_line, heading, summary
-from fencepost.analysis.verdicts import FAIL
 from fencepost.analysis.wording import count
-from fencepost.cli.runs.result_output import ResultOutput
+from fencepost.cli.runs.launcher import Launched
 from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.single_run import Finished
+from fencepost.cli.runs.study_output import FailuresOutput, ResultsOutput
 from fencepost.importer.survival.exports import findings_json, findings_section, reassignment_json, run_json
 from fencepost.importer.survival.summary import summarize
 from fencepost.importer.survival.unknowns import decisive_assumptions
-from fencepost.scenario import Plan
 from fencepost.scenario.run.survival.findings import SurvivalResults
 from fencepost.scenario.run.survival.observation import Observation
 from fencepost.scenario.run.survival.repeats import worst_of_seeds
 from fencepost.scenario.run.survival.verdict import SURVIVAL_CHECK, outage_text
+from fencepost.scenario.study.answer.answer import Answer, Cause
+from fencepost.scenario.study.outcome import Outcome
+from fencepost.scenario.study.outcome_set import OutcomeSet
 
 _FAILURES_IN_FULL_MAX = 6
 _PLAN_FILE = "reassignment.json"
 
 
 @dataclass(kw_only=True)
-class FindingsOutput(ResultOutput):
+class FindingsOutput(ResultsOutput):
     """For a large cluster, the findings replace the text of each run. For a small one, they follow it."""
 
-    plan: Plan
     survival: SurvivalResults
     _unaccepted: Sequence[str] = ()
 
@@ -42,9 +42,9 @@ class FindingsOutput(ResultOutput):
     def _is_brief(self) -> bool:
         imported = self.survival.cluster.imported
         is_large = bool(imported.topics) or len(imported.failures) > _FAILURES_IN_FULL_MAX
-        return is_large and self.compares_variants and not (self.verbose or self.as_json)
+        return is_large and not (self.study.is_single_run or self.verbose or self.as_json)
 
-    def add(self, finished: Finished) -> None:
+    def show(self, finished: Finished) -> None:
         result, imported = finished.result, self.survival.cluster.imported
         assert finished.observation is not None
         column = self.survival.add(result.variant, finished.observation)
@@ -55,7 +55,7 @@ class FindingsOutput(ResultOutput):
             self._print_briefly(result)
             self.results.append(result)
         else:  # the findings do not cover the user's own variants
-            super().add(finished)
+            super().show(finished)
 
     def _print_briefly(self, result: RunResult) -> None:
         """A script gets the verdict, counts and replay command of every run. A terminal has the progress bar."""
@@ -69,9 +69,9 @@ class FindingsOutput(ResultOutput):
         elif unexpected:
             print(shown("\n".join([heading(result), *verdict])), flush=True)
 
-    def finish(self, saved: SavedRuns | None) -> None:
-        if not self._is_brief:
-            super().finish(saved)
+    def finish(self, answer: Answer, outcomes: OutcomeSet, saved: SavedRuns | None) -> None:
+        if not self._is_brief or answer.error_code:
+            super().finish(answer, outcomes, saved)
         self.report_findings(saved, is_printed=not self.as_json)
 
     def report_findings(self, saved: SavedRuns | None, *, is_printed: bool) -> None:
@@ -88,64 +88,74 @@ class FindingsOutput(ResultOutput):
                 place = f"(not applied): {saved.place / _PLAN_FILE}"
         if is_printed:
             print(f"\n{shown(described.text(lists_assumptions=self.verbose))}", flush=True)
-            if assumed := decisive_assumptions(self.plan, self.results):
+            if assumed := decisive_assumptions(self.study.plans[0], self.results):
                 print(shown("\n".join(wrapped(assumed, 0, 2))), flush=True)
             if plan is not None:
                 print(f"The plan for kafka-reassign-partitions {place}", flush=True)
 
-    def amended(self, summary: MarkdownSummary) -> MarkdownSummary:
+    def amended(self, answer: Answer) -> Answer:
         """The findings name the topics that did not survive, with their causes and fixes."""
+        answer = super().amended(answer)
         if not self.survival.columns:
-            return summary
+            return answer
         described = summarize(self.survival, self.survival.findings())
-        findings = [
-            Failure("", f"{each.heading}{': ' if each.topics else ''}{', '.join(each.topics)}.", each.fix)
+        of_topics = [
+            Cause("", f"{each.heading}{': ' if each.topics else ''}{', '.join(each.topics)}.", each.fix)
             for each in described.paragraphs
         ]
-        others = [each for each in summary.failures if each.check != SURVIVAL_CHECK or not findings]
-        headline = " ".join([*described.headline, decisive_assumptions(self.plan, self.results)])
-        return replace(summary, failures=[*findings, *others], notes=[headline, *summary.notes])
-
-    def closing_line(self) -> str:
-        """Name what did not survive, unless one of the scenario's own checks failed too."""
+        others = [each for each in answer.causes if each.check != SURVIVAL_CHECK or not of_topics]
+        headline = [[*described.headline, decisive_assumptions(self.study.plans[0], self.results)]]
+        findings = replace(answer.findings, headline=headline)
         has_failed_check = any(outcome != "unknown" for result in self.results for _, outcome in _unexpected(result))
         if self._unaccepted and not has_failed_check:
             remedy = "To accept an outage, list its name under imported/accepted-outages."
-            return FAIL.closing_line(f"{outage_text(self._unaccepted)} {remedy}")
-        return super().closing_line()
+            findings = replace(findings, reason=f"{outage_text(self._unaccepted)} {remedy}")
+        return replace(answer, findings=findings, causes=[*of_topics, *others])
 
 
-def report_import(
-    plan: Plan, runs: Sequence[Finished], saved: SavedRuns | None, *, as_json: bool, verbose: bool
-) -> None:
-    """Follow the answer of the standard failures with an import's findings, or with a line that leads to them."""
-    if (imported := plan.scenario.imported) is None:
-        return
-    by_variant: dict[str | None, list[Observation]] = {}
-    for run in runs:
-        if run.observation is not None:
-            by_variant.setdefault(run.result.variant, []).append(run.observation)
-    survival = SurvivalResults(plan)
-    for variant, (first, *others) in by_variant.items():
-        survival.add(variant, worst_of_seeds(first, others, imported.failure_kind(variant)))
-    output = FindingsOutput(
-        runs=len(runs), plan=plan, survival=survival, as_json=as_json, verbose=True, compares_variants=True
-    )
-    output.results.extend(run.result for run in runs)
-    if imported.accepted_outages and imported.limits and not as_json:
-        print("The table includes the waits of accepted outages, to which no limit applies.")
-    is_printed = verbose and bool(survival.columns)
-    output.report_findings(saved, is_printed=is_printed and not as_json)
-    if as_json or is_printed:
-        return
-    if imported.not_understood:
-        print("Some of the import's input was not understood: see `imported` in the file.")
-    elif survival.columns:
-        print(
-            f"--verbose adds which topics survive, and the import's {count(len(imported.assumptions), 'assumption')}."
-        )
-    elif imported.assumptions:
-        print("This rests on the import's assumptions: see `imported` in the file.")
+@dataclass(kw_only=True)
+class ImportedFailuresOutput(FailuresOutput):
+    """Follows the answer of the standard failures with an import's findings, or with a line that leads to them."""
+
+    shows_findings: bool
+    _runs: list[Finished] = field(default_factory=list)
+
+    @property
+    def needs_results(self) -> bool:
+        return True
+
+    def add(self, outcome: Outcome, launched: Launched | None) -> None:
+        super().add(outcome, launched)
+        self._runs += [] if launched is None else [launched.finished]
+
+    def finish(self, answer: Answer, outcomes: OutcomeSet, saved: SavedRuns | None) -> None:
+        super().finish(answer, outcomes, saved)
+        imported, findings = self.study.plans[0].scenario.imported, self._findings()
+        assert imported is not None
+        if imported.accepted_outages and imported.limits and not self.as_json:
+            print("The table includes the waits of accepted outages, to which no limit applies.")
+        is_printed = self.shows_findings and bool(findings.survival.columns)
+        findings.report_findings(saved, is_printed=is_printed and not self.as_json)
+        if self.as_json or is_printed:
+            return
+        if imported.not_understood:
+            print("Some of the import's input was not understood: see `imported` in the file.")
+        elif findings.survival.columns:
+            assumptions = count(len(imported.assumptions), "assumption")
+            print(f"--verbose adds which topics survive, and the import's {assumptions}.")
+        elif imported.assumptions:
+            print("This rests on the import's assumptions: see `imported` in the file.")
+
+    def _findings(self) -> FindingsOutput:
+        survival = SurvivalResults(self.study.plans[0])
+        by_variant: dict[str | None, list[Observation]] = {}
+        for run in self._runs:
+            if run.observation is not None:
+                by_variant.setdefault(run.result.variant, []).append(run.observation)
+        for variant, (first, *others) in by_variant.items():
+            survival.add(variant, worst_of_seeds(first, others, survival.cluster.imported.failure_kind(variant)))
+        results = [run.result for run in self._runs]
+        return FindingsOutput(study=self.study, survival=survival, as_json=self.as_json, verbose=True, results=results)
 
 
 def _unexpected(result: RunResult) -> set[tuple[str, str]]:

@@ -10,29 +10,37 @@ from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import waited_longest_at_startup
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import TextRow, grid_lines, time_legend
-from fencepost.analysis.report.variants import brief_table, compare
+from fencepost.analysis.report.terminal import AS_WRITTEN
 from fencepost.base.plain_text import shown
+from fencepost.scenario.study.answer.answer import Answer
 
 _OMITTED = ("acked", "rebalances", "moved")
 """They only mirror the sends that failed and the waits of a group."""
 
 
-def incident_table(results: Sequence[RunResult]) -> str:
+def incident_sentences(results: Sequence[RunResult]) -> list[str]:
+    """Return an incident's symptom and the figure of its chart for a summary, because it passes if it is reproduced."""
+    stories = [(result.variant or AS_WRITTEN, result.incident) for result in results if result.incident]
+    charted = [f"{story.curve.title} ({name}): {story.curve.figure}." for name, story in stories if story.curve]
+    return [f"This is an incident. Symptom: {stories[0][1].symptom}", *charted] if stories else []
+
+
+def incident_table(answer: Answer, results: Sequence[RunResult]) -> str:
     """Return the comparison of an incident with its variants, or "" unless it and its fix have a chart."""
     curves = [result.incident.curve if result.incident else None for result in results]
     lead = curves[0]
-    if not lead or not any(curves[1:]):
+    if not lead or not any(curves[1:]) or len(results) < len(answer.rows):
         return ""
-    table = compare(results).table
+    table = answer.tables.wide
     last_points = [curve.points[-1][1] for curve in curves if curve]
     figures = _other_figures(table, leads_with_time=lead.is_duration)
     repeated = {figure for figure in figures if table.values(figure) == last_points} - {LOST}
-    table = replace(table, columns=[figure for figure in figures if figure not in repeated])
+    columns = dict.fromkeys([*table.leading, *(figure for figure in figures if figure not in repeated)])
+    table = replace(table, columns=list(columns))
     titles = ["verdict", shown(lead.title), *(figure.title for figure in table.columns)]
     rows = []
-    verdicts = [row.verdict_with_reason for row in brief_table(results).rows]
-    for row, verdict, curve in zip(table.rows, verdicts, curves, strict=True):
-        cells = [verdict, curve.figure if curve else "not charted", *map(row.cell, table.columns)]
+    for row, curve in zip(table.rows, curves, strict=True):
+        cells = [row.verdict_with_reason, curve.figure if curve else "not charted", *map(row.cell, table.columns)]
         rows.append(TextRow([shown(label) for label in row.labels], cells))
     return "\n".join([*grid_lines(table.headings, titles, rows), *time_legend(table), *_omissions(results, table)])
 

@@ -20,6 +20,10 @@ if TYPE_CHECKING:
     from fencepost.analysis.report.html.replay import Replay
     from fencepost.base.trace.events import Traced
     from fencepost.scenario import Plan, Run, RunFolder
+    from fencepost.scenario.study.answer.answer import Answer
+    from fencepost.scenario.study.formats.page import SourceOf
+    from fencepost.scenario.study.outcome import Outcome
+    from fencepost.scenario.study.outcome_set import OutcomeSet
 
 
 class SavedRuns:
@@ -31,7 +35,8 @@ class SavedRuns:
         """The files that the command may write or delete, if the user chose the folder."""
         self._folder = folder
         self._is_explicit = is_requested
-        self._is_broken = False
+        self._is_broken = self._is_part = False
+        self._error: OSError | None = None
 
     @classmethod
     def of(
@@ -83,31 +88,65 @@ class SavedRuns:
         """Save one run. Raises OSError if a folder that the user chose cannot be written."""
         self._try(lambda: self._folder.add(plan, done, messages, replay))
 
+    @property
+    def results(self) -> list[RunResult]:
+        """Those of the saved runs."""
+        return [run.result for run in self._folder.runs]
+
     def part(self) -> SavedRuns | None:
-        """Return what a worker saves its run with, or None if saving has failed. A part raises every write error."""
-        return None if self._is_broken else SavedRuns(self._folder.part(), is_requested=True)
+        """Return what a run is saved with, or None if saving has failed. A part leaves its write error to `merge`."""
+        if self._is_broken:
+            return None
+        part = SavedRuns(self._folder.part(), is_requested=False)
+        part._is_part = True
+        return part
 
     def merge(self, part: SavedRuns) -> None:
-        """Include a worker's run in the report."""
+        """Include a part's run in the report. Raises OSError as `add` does."""
         self._folder.merge(part._folder)
+        if part._error is not None and not self._is_broken:
+            self._fail(part._error)
 
     def add_findings(self, findings: Section, documents: Mapping[str, object]) -> bool:
         """Save the findings of an imported cluster, and return whether that worked. Raises OSError as `add` does."""
         self._try(lambda: self._folder.add_findings(findings, documents))
         return not self._is_broken
 
-    def source_of(self, result: RunResult) -> dict[str, str] | None:
-        """Return what opens a run in the report, or None if it was not saved."""
-        folder = self._folder.folder_of(result)
-        return None if folder is None else {"run": folder}
+    def add_answer(self, answer: Answer, outcomes: OutcomeSet) -> None:
+        """Open the report on the table of an answer, whose rows open the runs that were saved."""
+        folders = {(run.result.variant, run.result.target, run.result.seed): run.folder for run in self._folder.runs}
 
-    def add_table(self, table: Section) -> None:
-        """Open the report on a table of more runs than were saved."""
-        self._folder.add_table(table)
+        def source_of(run: Outcome) -> dict[str, str] | None:
+            folder = folders.get((run.combination.variant, run.combination.backend, run.seed))
+            return None if folder is None else {"run": folder, "seed": str(run.seed)}
 
-    def add_why(self, findings: Section) -> None:
-        """Save what `--why` found about the run that was added last. Raises OSError as `add` does."""
-        self._try(lambda: self._folder.add_why(findings))
+        self._add_table(answer, source_of)
+        self._folder.unfinished = [(combination.variant, why) for combination, why in outcomes.unfinished()]
+
+    def compare_saved(self) -> None:
+        """Open the report on a table of the saved runs, if there are several."""
+        from fencepost.analysis.report.summary.stored_run import stored_run
+        from fencepost.scenario.study.answer.stored_runs import answer_of_stored
+
+        sources = [{"run": run.folder, "seed": str(run.result.seed)} for run in self._folder.runs]
+        if len(sources) > 1:
+            self._add_table(answer_of_stored(list(map(stored_run, self.results))), lambda run: sources[run.seed])
+
+    def _add_table(self, answer: Answer, source_of: SourceOf) -> None:
+        from fencepost.analysis.report.html.page import Section
+        from fencepost.scenario.study.formats.page import led_by_incident, page_data
+        from fencepost.scenario.study.formats.terminal import answer_lines
+
+        data = page_data(answer, source_of)
+        if any(own.outcomes and not row["runs"] for own, row in zip(answer.rows, data["rows"], strict=True)):
+            data["legend"] += " Rows that passed have no saved run. With --ui or --report, every row has one."
+        is_incident = any(result.incident for result in self.results[:1])
+        text = "\n".join(answer_lines(answer, verbose=True))
+        self._folder.add_table(Section(led_by_incident(data) if is_incident else data, text))
+
+    def add_why(self, result: RunResult, findings: Section) -> None:
+        """Save what `--why` found about a saved run. Raises OSError as `add` does."""
+        self._try(lambda: self._folder.add_why(result, findings))
 
     def write(self) -> Path | None:
         """Write the report of what was added so far, and return where it is. Raises OSError as `add` does."""
@@ -130,9 +169,13 @@ class SavedRuns:
             write()
         except OSError as error:
             error.filename = error.filename or str(self.place)  # only opening a file names it, and writing does not
-            if self._is_explicit:
-                raise
-            self._is_broken = True
+            self._fail(error)
+
+    def _fail(self, error: OSError) -> None:
+        if self._is_explicit:
+            raise error
+        self._is_broken, self._error = True, error
+        if not self._is_part:
             warn_not_saved(error)
 
 

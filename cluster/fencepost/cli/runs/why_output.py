@@ -68,15 +68,15 @@ class WhyRequest:
             experiment.run(self.jobs or usable_cores(), on_run, self.scheduler)
         finally:
             clear_progress()
-            self._report(experiment, saved)
+            self._report(experiment, result, saved)
 
-    def _report(self, experiment: Experiment, saved: SavedRuns | None) -> None:
+    def _report(self, experiment: Experiment, result: RunResult, saved: SavedRuns | None) -> None:
         findings = findings_of(experiment)
         text = findings_text(findings, verbose=self.verbose)
         printed = text if self.verbose else brief_text(findings)
         print(json.dumps({"why": findings.to_json()}) if self.as_json else f"\n{printed}\n", flush=True)
         if saved is not None:
-            saved.add_why(page.Section(findings.to_json(), text))
+            saved.add_why(result, page.Section(findings.to_json(), text))
         if self.variants_file is None:
             return
         if findings.changes:

@@ -18,12 +18,20 @@ _TOP_LEVEL_KEYS = tuple(field.alias or name.replace("_", "-") for name, field in
 
 def with_setting(document: Document, assignment: str) -> Document:
     """Apply one `NAME=VALUE`. Raises ScenarioError."""
-    name, equals, value = assignment.partition("=")
-    if not equals or not name.strip("/"):
-        return with_override(document, assignment)  # which explains the syntax
-    for path in full_paths(name, document):
-        document = with_override(document, f"{path}={value}")
-    return document
+    return with_settings(document, [assignment])[0]
+
+
+def with_settings(document: Document, assignments: Sequence[str]) -> tuple[Document, tuple[str, ...]]:
+    """Apply each `NAME=VALUE` in turn, and also return the paths that they set. Raises ScenarioError."""
+    paths: list[str] = []
+    for assignment in assignments:
+        name, equals, value = assignment.partition("=")
+        if not equals or not name.strip("/"):
+            with_override(document, assignment)  # raises an error that explains the syntax
+        for path in full_paths(name, document):
+            document = with_override(document, f"{path}={value}")
+            paths.append(path)
+    return document, tuple(paths)
 
 
 def full_paths(name: str, document: Document) -> list[str]:
@@ -37,7 +45,9 @@ def full_paths(name: str, document: Document) -> list[str]:
     scenario = check_schema(document)
     written = [path for section in _SECTIONS for path in _paths(document.get(section), section)]
     of_clients, of_cluster = list(_client_paths(scenario)), list(_cluster_paths(scenario))
-    matches = _matching(name, written) or _matching(name, [*of_clients, *of_cluster])
+    # Brokers share some configs' names with clients, but a user who names no owner means the clients'.
+    matches = _matching(name, written) or ([] if is_pattern else _matching(name, of_clients))
+    matches = matches or _matching(name, [*of_clients, *of_cluster])
     matches = matches or _matching(name, list(_topic_paths(scenario)))
     if not matches:
         raise ScenarioError([_unknown(name, [*written, *of_clients, *of_cluster])])

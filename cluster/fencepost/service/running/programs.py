@@ -13,7 +13,7 @@ from pathlib import Path
 
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.report import CheckResult
-from fencepost.analysis.report.result import Outcome
+from fencepost.analysis.report.result import CheckOutcome
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.own_clients import INPUT_WRITER, OPERATOR, OUTPUT_READER, SET_UP
 from fencepost.base.plain_text import shown
@@ -55,7 +55,7 @@ from fencepost.service.verdict.evaluation import evaluate
 from fencepost.tools.schemas.registry_client import SchemaRegistry
 
 _TICKS_PER_SCAN = 5
-_OUTCOMES: dict[Status, Outcome] = {"pass": "holds", "warn": "holds", "fail": "violated"}
+_OUTCOMES: dict[Status, CheckOutcome] = {"pass": "holds", "warn": "holds", "fail": "violated"}
 _LOGS = "-[0-9]*.log"
 
 

@@ -5,8 +5,8 @@ A draft may be invalid, because some changes take two edits: fewer brokers also 
 
 from __future__ import annotations
 
+import dataclasses
 import re
-from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, reduce
@@ -27,15 +27,10 @@ from fencepost.scenario.language.keys.field_types import IDENTIFIER
 from fencepost.scenario.language.planning.failure_documents import sets_failures, with_long_form
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.setting_names import full_paths, with_setting
-from fencepost.scenario.study.combinations import (
-    Combination,
-    StatedSweep,
-    SweepPlan,
-    check_size,
-    plan_sweep,
-    stated_sweep,
-)
-from fencepost.scenario.study.failure_cases import ChosenFailures, choose_failures
+from fencepost.scenario.study.cases import ChosenFailures, choose_failures
+from fencepost.scenario.study.combinations import check_size
+from fencepost.scenario.study.stated_sweep import StatedSweep, stated_sweep
+from fencepost.scenario.study.study import Cases, Study, StudyRequest, cases_of, plan_study
 from fencepost.scenario.study.variations import Variation, parse_variation
 from fencepost.ui.experiment.scenario_text import dumped, is_scenario, rewritten
 from fencepost.ui.runs.plans import (
@@ -198,38 +193,27 @@ class ExperimentDraft:
         value = "true" if self.is_changed and not is_lesson_search else "false"
         return ExperimentDraft(as_what_if(self.source, value), self.text)
 
-    def sweep(self) -> tuple[SweepPlan, int]:
-        """Return the runs, all of which stay inside the simulator, and their total duration in microseconds."""
-        source = self.source
-        first_seed = seed_of(source, self.plan)
-        seeds = range(first_seed, first_seed + (source.seeds or 1))
-        check_size(self.combination_count, len(seeds))
+    def study(self) -> Study:
+        """Return the runs, all of which stay inside the simulator."""
+        seeds = self.source.seeds or 1
+        check_size(self.combination_count, seeds)
         require_contained(self.plan)
-        if self.failures is not None and not self.variations:
-            return self._sweep_of_failures(self.failures.plans, seeds)
-        sweep = plan_sweep(
-            self.written,
-            self.variations,
-            seeds,
+        request = StudyRequest(
+            document=self.written,
             variants=self.run_variants,
             overrides=self.to_run().source.changes,
-            backend="sim",
-            figures=self.stated.figures if self.is_stated_sweep else (),
+            variations=self.variations,
+            seed=seed_of(self.source, self.plan),
+            seeds=seeds,
         )
-        duration_us = 0
-        for combination in sweep.combinations:
-            plan = make_plan(self.written, combination.variant, combination.overrides)
-            require_contained(plan)
-            duration_us += plan.scenario.duration * len(seeds)
-        return sweep, duration_us
-
-    def _sweep_of_failures(self, plans: Sequence[Plan], seeds: range) -> tuple[SweepPlan, int]:
-        """Use the plans that exist, because planning every case again would slow down each edit."""
-        for plan in plans:
-            require_contained(plan)
-        changes = self.to_run().source.changes
-        sweep = SweepPlan(self.written, (), [Combination(plan.variant, (), changes) for plan in plans], seeds)
-        return sweep, sum(plan.scenario.duration for plan in plans) * len(seeds)
+        # Planning every case again would slow down each edit.
+        cases = cases_of(request) if self.failures is None else Cases(self.failures.plans, failures=self.failures)
+        if self.is_stated_sweep:
+            cases = dataclasses.replace(cases, stated=StatedSweep(figures=self.stated.figures))
+        study = plan_study(request, cases)
+        for combination in study.combinations:
+            require_contained(study.plan_of(combination))
+        return dataclasses.replace(study, plans=())
 
     @cached_property
     def as_file(self) -> ExperimentDraft:

@@ -9,6 +9,7 @@ from typing import Any
 
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.scenario import Document, Plan, ScenarioError
+from fencepost.scenario.language.keys.failures import FAILURES, as_mapping
 from fencepost.scenario.language.keys.lesson import FIX_VARIANT
 from fencepost.ui.experiment.checks import check_limits, check_title
 from fencepost.ui.experiment.draft import ExperimentDraft
@@ -46,6 +47,14 @@ class SettingGroup:
     path: str
     title: str
     settings: list[FormRow] = field(default_factory=list)
+
+
+def failures_title(draft: ExperimentDraft) -> str:
+    """Return the column's words for the standard failures, or an empty string if the draft has none."""
+    if not draft.tries_failures:
+        return ""
+    kinds = as_mapping(draft.document[FAILURES]).get("kinds", "all")
+    return "All standard failures" if kinds == "all" else f"Standard failures: {one_value(kinds).strip('[]')}"
 
 
 def valid_plan(draft: ExperimentDraft) -> Plan | None:

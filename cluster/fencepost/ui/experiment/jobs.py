@@ -5,9 +5,9 @@ from __future__ import annotations
 import io
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
@@ -19,17 +19,18 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import ScenarioError, line_of
-from fencepost.scenario.study.pools.process_pool import ProcessPool, worker_count
-from fencepost.scenario.study.ranges.rounds import simulate_all
-from fencepost.scenario.study.results import SweepResults
-from fencepost.scenario.study.summary import sweep_summary
+from fencepost.scenario.study.answer.answering import answer_of
+from fencepost.scenario.study.formats.page import simulating_page_data
+from fencepost.scenario.study.formats.rows import data_rows
+from fencepost.scenario.study.outcome_set import OutcomeSet
+from fencepost.scenario.study.running import Workers, run_study, simulate
+from fencepost.scenario.study.study import Study
 from fencepost.ui.experiment.checks import offered_checks
 from fencepost.ui.experiment.commands import command_of, replay_of, scenario_file
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.edits import edited
-from fencepost.ui.experiment.failures_job import FailuresTable, failures_title
 from fencepost.ui.experiment.faults import fault_targets
-from fencepost.ui.experiment.form import setting_groups, valid_plan
+from fencepost.ui.experiment.form import failures_title, setting_groups, valid_plan
 from fencepost.ui.experiment.mistakes import RANGE_WITHOUT_CHECK, mistaken_paths, validate
 from fencepost.ui.runs.saved_results import sweep_scenario
 from fencepost.ui.runs.sources import pack_text, parse_source
@@ -80,27 +81,40 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     """
     draft = open_draft(parse_source(arguments.get("query")))
     identity = _identity(draft)
-    sweep, duration_us = draft.sweep()
-    if sweep.unchecked:
-        return {"unasked": sweep.run_count, "identity": identity, "obstacle": RANGE_WITHOUT_CHECK}
-    is_large = sweep.run_count > UNASKED_RUNS_MAX or duration_us > UNASKED_DURATION_US_MAX
+    study = _study(draft)
+    if study.unchecked:
+        return {"unasked": study.run_count, "identity": identity, "obstacle": RANGE_WITHOUT_CHECK}
+    duration_us = sum(study.durations_us) * len(study.seeds)
+    is_large = study.run_count > UNASKED_RUNS_MAX or duration_us > UNASKED_DURATION_US_MAX
     is_finished = arguments.get("finished") == identity
-    replay = partial(replay_of, draft)
-    kinds = None if draft.failures is None or draft.variations else FailuresTable(sweep, draft.failures, replay)
     if (is_large or is_finished) and arguments.get("asked") is not True:
-        return {"unasked": sweep.run_count, "identity": identity, "has_kinds": kinds is not None}
-    results = SweepResults(sweep, "sim", replay)
-    progress = {"done": 0, "total": results.expected_count, "csv": ""}
+        return {"unasked": study.run_count, "identity": identity, "has_kinds": study.has_rows_by_kind}
+    outcomes = OutcomeSet(study)
+    progress = {"done": 0, "total": outcomes.expected_count, "csv": ""}
     emit({"progress": progress, "scenario": _fixed_scenario(draft), "identity": identity})
     next_report_s = 0.0
-    with ProcessPool(worker_count(sweep.run_count, None)) as pool:
-        for run in simulate_all(sweep, pool) if kinds is None else kinds.simulate_all(pool):
-            results.add(run)
-            if time.monotonic() >= next_report_s or results.is_complete:
-                began_s = time.monotonic()
-                emit(_report(results, sweep_summary(results) if kinds is None else kinds.summary()))
-                next_report_s = began_s + (time.monotonic() - began_s) / _REPORTING_SHARE
+    for done in run_study(study, simulate, Workers()):
+        outcomes.add(done.outcome)
+        if time.monotonic() >= next_report_s or outcomes.is_complete:
+            began_s = time.monotonic()
+            emit(_report(outcomes))
+            next_report_s = began_s + (time.monotonic() - began_s) / _REPORTING_SHARE
     return {}
+
+
+def runs_csv(arguments: Mapping[str, Any], _emit: Emit) -> str:
+    """Repeat the `runs` for a CSV file. Each has a `query`, and may have a `name` that replaces its variant."""
+    rows = []
+    for wanted in arguments["runs"]:
+        study = _study(open_draft(parse_source(wanted.get("query"))))
+        outcomes = OutcomeSet(study, (done.outcome for done in run_study(study, simulate, Workers(1))))
+        rows += [row | {"variant": wanted.get("name") or row["variant"]} for row in data_rows(outcomes)]
+    columns = dict.fromkeys(name for row in rows for name in row)  # a change may add or remove a client's figures
+    return _csv_text(columns | row for row in rows)
+
+
+def _study(draft: ExperimentDraft) -> Study:
+    return replace(draft.study(), replay=partial(replay_of, draft))
 
 
 def _identity(draft: ExperimentDraft) -> str:
@@ -108,11 +122,15 @@ def _identity(draft: ExperimentDraft) -> str:
     return sha256(ascii((__version__, draft.as_file.source)).encode()).hexdigest()
 
 
-def _report(results: SweepResults, summary: Mapping[str, Any]) -> dict[str, Any]:
-    csv = io.StringIO()
-    write_csv(results.rows(), csv)
-    progress = {"done": results.run_count, "total": results.expected_count, "csv": csv.getvalue()}
-    return {"comparison": summary, "progress": progress}
+def _report(outcomes: OutcomeSet) -> dict[str, Any]:
+    progress = {"done": outcomes.count, "total": outcomes.expected_count, "csv": _csv_text(data_rows(outcomes))}
+    return {"comparison": simulating_page_data(answer_of(outcomes), outcomes.study), "progress": progress}
+
+
+def _csv_text(rows: Iterable[Mapping[str, Any]]) -> str:
+    text = io.StringIO()
+    write_csv(rows, text)
+    return text.getvalue()
 
 
 def _fixed_scenario(draft: ExperimentDraft) -> dict[str, str]:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 
 from fencepost.scenario import ScenarioError, make_all_plans
-from fencepost.scenario.study.combinations import check_stated_sweep
+from fencepost.scenario.study.study import check_stated_sweep
 from fencepost.ui.experiment.checks import late_windows, unknown_groups
 from fencepost.ui.experiment.draft import ExperimentDraft
 
@@ -22,10 +22,10 @@ def validate(draft: ExperimentDraft) -> None:
     """Raise ScenarioError unless the draft can run."""
     if draft.source.text:
         check_stated_sweep(make_all_plans(draft.written)[0])
-    sweep, _ = draft.sweep()
+    study = draft.study()
     if problems := [*unknown_groups(draft.plan), *late_windows(draft.plan)]:
         raise ScenarioError(problems)
-    if sweep.unchecked:
+    if study.unchecked:
         raise ScenarioError([RANGE_WITHOUT_CHECK])
 
 

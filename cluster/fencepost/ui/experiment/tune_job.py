@@ -27,7 +27,7 @@ def find_settings(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     """
     opened = open_draft(parse_source(arguments.get("query")))
     draft = without_chosen_variant(opened)
-    draft.changed(variants=("", *draft.plan.scenario.variants), seeds=1).sweep()  # checks each varied value
+    draft.changed(variants=("", *draft.plan.scenario.variants), seeds=1).study()  # checks each varied value
     draft = draft.to_run()
     problem = Problem(draft.written, draft.variations, draft.source.changes, draft.source.seed)
     for plan in problem.plans:

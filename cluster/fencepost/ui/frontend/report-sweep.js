@@ -1,7 +1,7 @@
 // The entry point of a sweep's report. A sweep keeps no runs to play, so it needs only the table of the Result page.
 
 import { byId, h, patch } from "./draw/dom.js";
-import { headingOf, replayCommands, verdict } from "./result/findings.js";
+import { causeList, headingOf, replayCommands, verdict } from "./result/findings.js";
 import { comparisonTable, sweepPlots } from "./result/table.js";
 
 /** @type {{comparison: Comparison, scenario: string, files: string[]}} */
@@ -21,6 +21,7 @@ function draw() {
     headingOf(comparison),
     h("div", {}, verdict(comparison)),
     comparisonTable(comparison, selected, open, draw),
+    causeList(comparison),
     replayCommands(comparison, selected),
     sweepPlots(comparison, open),
     h("section", {}, h("h2", {}, "Files"), h("p.row", {}, links)),

@@ -11,7 +11,6 @@ from typing import Any
 
 from fencepost.analysis.report.player import head_of, run_messages
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.report.summary.of_table import comparison_summary
 from fencepost.analysis.views.encoding import frame_messages
 from fencepost.analysis.views.frames import Frames, merged, model_for_frames, read_trace
 from fencepost.base.trace.events import Traced
@@ -29,6 +28,8 @@ from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.run.output.run_folder import MESSAGES_FILE
 from fencepost.scenario.saving.expectations import scenario_text
 from fencepost.scenario.saving.outcome import SavedExperiment, simulated
+from fencepost.scenario.study.answer.stored_runs import answer_of_stored
+from fencepost.scenario.study.formats.page import page_data
 from fencepost.ui.course.grading import bundled_exercise
 from fencepost.ui.runs.plans import changed_document, planned, require_contained, seed_of
 from fencepost.ui.runs.saved_results import reading, saved_comparison, saved_summary
@@ -64,7 +65,7 @@ def save(arguments: Mapping[str, Any], _emit: Emit) -> str:
 
 def compare(arguments: Mapping[str, Any], _emit: Emit) -> Mapping[str, Any]:
     """Return the summary of some `runs`, each of which is the `compared` of its own summary."""
-    return comparison_summary(arguments["runs"], [{} for _ in arguments["runs"]])
+    return page_data(answer_of_stored(arguments["runs"]), lambda _: {})
 
 
 def rehearse() -> None:

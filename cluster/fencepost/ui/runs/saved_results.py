@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.analysis.report.summary.of_run import run_summary
-from fencepost.analysis.report.summary.of_table import comparison_summary, led_by_incident
 from fencepost.base.release import __version__
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.run.output.run_folder import SUMMARY_FILE
-from fencepost.scenario.study.summary import rerun_note
+from fencepost.scenario.study.answer.stored_runs import answer_of_stored
+from fencepost.scenario.study.formats.page import led_by_incident, page_data, rerun_note
 from fencepost.ui.runs.earlier_runs import restored_result
 from fencepost.ui.runs.earlier_sweeps import restored_sweep
 
@@ -84,4 +84,5 @@ def _compared_subfolders(folder: Path) -> dict[str, Any] | None:
         return None
     places = sorted(path.parent for pattern in ("*/result.json", "*/*/result.json") for path in folder.glob(pattern))
     runs = [saved_summary(place)["compared"] for place in places]
-    return comparison_summary(runs, [{"run": str(place.relative_to(folder))} for place in places]) if runs else None
+    sources = [{"run": str(place.relative_to(folder))} for place in places]
+    return page_data(answer_of_stored(runs), lambda run: sources[run.seed]) if runs else None

@@ -37,7 +37,7 @@ JOBS = {
     "experiment": JobDefinition("fencepost.ui.experiment.jobs:describe"),
     "sweep": JobDefinition("fencepost.ui.experiment.jobs:run_sweep"),
     "tune": JobDefinition("fencepost.ui.experiment.tune_job:find_settings"),
-    "csv": JobDefinition("fencepost.ui.experiment.csv_job:runs_csv"),
+    "csv": JobDefinition("fencepost.ui.experiment.jobs:runs_csv"),
     "run": JobDefinition("fencepost.ui.jobs.run_jobs:play"),
     "compare": JobDefinition("fencepost.ui.jobs.run_jobs:compare"),
     "save": JobDefinition("fencepost.ui.jobs.run_jobs:save"),

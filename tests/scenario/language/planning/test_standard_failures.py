@@ -7,7 +7,7 @@ from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.keys.failures import KINDS
 from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.library import known_scenario
-from fencepost.scenario.study.failure_cases import choose_failures
+from fencepost.scenario.study.cases import choose_failures
 from fencepost.scenario.study.variations import parse_variation
 
 EXAMPLE = read_document(known_scenario("game-day").path.read_text())

@@ -42,6 +42,8 @@ class Figures:
     """The application of each client that is an instance."""
     limited_waits: tuple[tuple[Figure, Figure], ...] = ()
     """See `CheckResult.limited_waits`."""
+    endless: frozenset[Figure] = frozenset()
+    """The times of checks that include a wait which is never going to end."""
 
     @property
     def is_cut_short(self) -> bool:
@@ -83,6 +85,10 @@ class Figures:
         if self.lower_bounds.intersection(parts):
             figures = replace(figures, lower_bounds=self.lower_bounds | {whole})
         return figures
+
+    def without_times(self) -> Figures:
+        """Return the counts and ratios."""
+        return replace(self, values={figure: value for figure, value in self.values.items() if not figure.is_time})
 
     def with_applications(self) -> Figures:
         """Return these figures, and those of each application as a whole."""

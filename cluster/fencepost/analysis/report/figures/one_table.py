@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 from typing import NamedTuple
 
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures, in_order, waits_by_role
 from fencepost.analysis.report.figures.table import Table
-from fencepost.analysis.report.figures.text import single_block_lines
+from fencepost.analysis.report.figures.text import single_block_lines, table_lines
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
-from fencepost.analysis.report.markdown import SummaryRow, SummaryTable
 from fencepost.analysis.wording import listed
 from fencepost.base.columns import columns_of
 from fencepost.base.plain_text import shown
@@ -43,6 +42,27 @@ def brief(table: Table, checked: Collection[Figure], chosen: Collection[Figure] 
     columns -= repeated_times(table, columns, chosen)
     waits_first = sorted(in_order(columns), key=lambda figure: figure.kind != "wait")
     return replace(table, columns=waits_first, others=in_order({*table.columns, *table.others} - columns))
+
+
+def led_by(table: Table, figures: Iterable[Figure]) -> Table:
+    """Begin with some figures. A column that has the same values stands for one, and a wait that one shows goes."""
+    leading = list(dict.fromkeys(_column_for(table, figure) for figure in figures if table.values(figure)))
+    rest = [figure for figure in table.columns if figure not in leading]
+    repeated = repeated_times(table, [*leading, *rest]).intersection(rest) if leading else set()
+    others = in_order({*table.others, *repeated}.difference(leading))
+    columns = [*leading, *(figure for figure in rest if figure not in repeated)]
+    return replace(table, columns=columns, others=others, leading=leading)
+
+
+def _column_for(table: Table, figure: Figure) -> Figure:
+    if figure in table.columns:
+        return figure
+    is_time_of_check = figure.kind == "checked_time"
+    alike = (own for own in table.columns if own.kind == figure.kind or (is_time_of_check and own.is_time))
+    limited = {wait for run in table.runs for term, wait in run.limited_waits if term == figure}
+    is_only_wait = all(len(waits) <= 1 for run in table.runs for waits in waits_by_role(run.values).values())
+    same = (own for own in alike if table.cells(own) == table.cells(figure))
+    return next((own for own in same if own.kind != "wait" or own in limited or is_only_wait), figure)
 
 
 def repeated_times(table: Table, columns: Collection[Figure], chosen: Collection[Figure] = ()) -> set[Figure]:
@@ -100,14 +120,18 @@ def fitted(table: Table, stated: Collection[Figure], *, with_medians: bool = Fal
     lines = single_block_lines(table, with_medians=with_medians)
     if max(map(columns_of, lines)) <= WIDTH:
         return FittedTable(lines, table)
-    constant = [figure for figure in table.columns if _is_constant(table, figure, with_medians=with_medians)]
+    optional = [figure for figure in table.columns if figure not in table.leading]
+    constant = [figure for figure in optional if _is_constant(table, figure, with_medians=with_medians)]
     columns = [figure for figure in table.columns if figure not in constant]
     omitted: list[Figure] = []
     while True:
         lines = single_block_lines(replace(table, columns=columns), with_medians=with_medians)
         if len(columns) <= 1 or max(map(columns_of, lines)) <= WIDTH:
             break
-        omitted.insert(0, min(reversed(columns), key=lambda figure: _importance(table, stated, figure)))
+        if not (optional := [figure for figure in columns if figure not in table.leading]):
+            lines = table_lines(replace(table, columns=columns), with_medians=with_medians)
+            break
+        omitted.insert(0, min(reversed(optional), key=lambda figure: _importance(table, stated, figure)))
         columns.remove(omitted[0])
     sentences = []
     if constant:
@@ -136,13 +160,3 @@ def _importance(table: Table, stated: Collection[Figure], figure: Figure) -> tup
     parts = [other for run in table.runs for other in run.harmful if other.kind == figure.kind]
     is_harmful = figure in parts if figure.subject else bool(parts)
     return is_stated or is_harmful, -figure.rank
-
-
-def summary_table(table: Table, needs_attention: Sequence[bool]) -> SummaryTable:
-    """Return the table for a summary, given which of its rows did not pass."""
-    rows = [
-        SummaryRow([*row.labels, row.verdict_with_reason, *map(row.cell, table.columns)], is_marked)
-        for row, is_marked in zip(table.rows, needs_attention, strict=True)
-    ]
-    headings = [*table.headings, "verdict", *(figure.short_title for figure in table.columns)]
-    return SummaryTable(headings, rows, len(table.headings) + 1)

@@ -65,6 +65,8 @@ class Row:
 
     def cell(self, figure: Figure, *, in_seconds: bool = False) -> str:
         """Return the range of a figure. `?` stands for unknown values, and `-` for nothing to measure."""
+        if any(figure in run.endless for run in self.runs):
+            return "no end"
         if not self.values(figure):
             return "?" if self.has_unknown(figure) else "-"
         text = figure.range_text(self.amounts(figure), in_seconds=in_seconds)
@@ -82,6 +84,8 @@ class Table:
     rows: Sequence[Row]
     columns: Sequence[Figure]
     others: Sequence[Figure] = ()
+    leading: Collection[Figure] = ()
+    """The first columns, which decided failed checks. They are never left out."""
 
     @property
     def runs(self) -> list[Figures]:

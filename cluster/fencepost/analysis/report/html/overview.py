@@ -16,9 +16,9 @@ from fencepost.analysis.report.terminal import (
     headline,
     is_proven_by,
     unchecked_loss,
+    verdict_label,
     why_command,
 )
-from fencepost.analysis.report.variants import verdict_label
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, VerdictWords
 
 _STORIES_MAX = 4

@@ -10,9 +10,7 @@ from typing import Any, NamedTuple
 
 from fencepost.analysis.report.player import report_page
 from fencepost.analysis.report.result import RunResult
-from fencepost.analysis.report.summary.of_table import comparison_summary, led_by_incident, stored_run
 from fencepost.analysis.report.terminal import check_text, closing_line, terminal_text
-from fencepost.analysis.report.variants import ComparedRun, variants_text
 from fencepost.analysis.sequence.conversation import Conversation
 from fencepost.analysis.sequence.exports import view_json
 from fencepost.analysis.sequence.stored_names import StoredNames
@@ -56,12 +54,6 @@ def diagram_of(result: RunResult, trace: Sequence[Traced], messages: Iterable[Tr
     return view_json(conversation, "") | {"choices": [], "next": ""}
 
 
-def comparison_of(runs: Sequence[ReportedRun]) -> dict[str, Any]:
-    """Return the summary of the runs, whose rows name their folders."""
-    compared = [stored_run(ComparedRun.of(run.result)) for run in runs]
-    return comparison_summary(compared, [{"run": run.folder} for run in runs])
-
-
 def render_page(
     scenario: Mapping[str, Any],
     runs: Sequence[ReportedRun],
@@ -70,7 +62,7 @@ def render_page(
 ) -> str:
     """Return the report for the runs of one scenario.
 
-    `findings` are those of an imported cluster. `table` replaces the comparison, and names each run's folder and seed.
+    `findings` are those of an imported cluster. `table` compares several runs, and names each run's folder and seed.
     """
     embedded: dict[str, Any] = {
         "source": {"run": runs[0].folder},
@@ -88,10 +80,6 @@ def render_page(
     }
     if table is not None:
         embedded |= {"source": _ALL_RUNS, "comparison": table.data}
-    elif len(runs) > 1:
-        comparison = comparison_of(runs)
-        rows = led_by_incident(comparison) if runs[0].result.incident else comparison
-        embedded |= {"source": _ALL_RUNS, "comparison": rows}
     return report_page(scenario.get("name", ""), "\n\n".join(_texts(runs, findings or table)), embedded)
 
 
@@ -100,8 +88,6 @@ def _texts(runs: Sequence[ReportedRun], findings: Section | None) -> Iterator[st
     results = [run.result for run in runs]
     if findings:
         yield findings.text
-    elif len(results) > 1:
-        yield variants_text(results)
     if story := results[0].incident:
         yield f"Symptom: {story.symptom}\n{story.text(offers_fix=len(results) == 1)}"
     for run in runs:

@@ -14,7 +14,7 @@ from fencepost.analysis.report.harm import summary as harm_summary
 from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.leading_check import is_condition_quoted, leading_check
 from fencepost.analysis.report.result import CheckResult, RunResult
-from fencepost.analysis.report.summary.of_table import stored_run
+from fencepost.analysis.report.summary.stored_run import stored_run
 from fencepost.analysis.report.terminal import (
     check_text,
     checks_text,
@@ -25,13 +25,12 @@ from fencepost.analysis.report.terminal import (
     steady_state_sentences,
     unchecked_loss,
 )
-from fencepost.analysis.report.variants import ComparedRun
 from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.base.json_objects import with_all_fields
 
 
 def run_summary(result: RunResult) -> dict[str, Any]:
-    """Return the summary. Its `compared` is the input of `comparison_summary`."""
+    """Return the summary. Its `compared` lets the page compare it with other runs."""
     leading = leading_check(result)
     harm = result.accounts[0].harm if result.accounts else None
     checks = [
@@ -54,7 +53,7 @@ def run_summary(result: RunResult) -> dict[str, Any]:
         "checks": checks,
         "failed_checks": CheckFindings.of(result).failed,
         "harm": harm and _pictured(harm),
-        "compared": stored_run(ComparedRun.of(result)),
+        "compared": stored_run(result),
     }
     return {name: with_all_fields(value) for name, value in summary.items()}
 

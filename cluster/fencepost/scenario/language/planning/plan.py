@@ -149,6 +149,8 @@ class Plan:
     """What the caller changed although the user had stated it. The result repeats these."""
     is_overridden: bool = False
     """Whether the user changed the scenario from outside its file, as with `--set`."""
+    overridden_paths: tuple[str, ...] = ()
+    """The settings that `--set` or `--vary` changed. A run that never reaches one of them does not pass."""
     original_expects_violation: bool | None = None
     """With `what-if`, `expects_violation` of the stated verdicts. The run keeps the timer phases of the original."""
 

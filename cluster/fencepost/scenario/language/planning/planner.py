@@ -55,7 +55,7 @@ from fencepost.scenario.language.planning.standard_failures import FailureCase, 
 from fencepost.scenario.language.planning.step_order import never_fired
 from fencepost.scenario.language.planning.step_planner import StepPlanner, bound_names
 from fencepost.scenario.language.planning.what_if import OBSERVATIONS, observation_problems, without_expected_failures
-from fencepost.scenario.language.setting_names import with_setting
+from fencepost.scenario.language.setting_names import with_settings
 
 _T = TypeVar("_T")
 PARTITION_COUNTS = {
@@ -90,8 +90,7 @@ def _variant_plan(document: Document, variant: str | None, overrides: tuple[str,
 
 def _made_plan(document: Document, base: Scenario, variant: str | None, overrides: tuple[str, ...]) -> Plan:
     verdicts = {} if variant is None else base.variants[variant].verdicts
-    for override in overrides:
-        document = with_setting(document, override)
+    document, paths = with_settings(document, overrides)
     scenario = check_schema(document)
     stated, failures = document, scenario.failures
     warnings: tuple[str, ...] = ()
@@ -106,7 +105,7 @@ def _made_plan(document: Document, base: Scenario, variant: str | None, override
         document = {**document, OBSERVATIONS: [name for name in scenario.observations if name not in removed]}
         scenario = check_schema(document)
     plan = _Planner(document, scenario, variant, verdicts).plan()
-    plan = replace(plan, is_overridden=bool(overrides), warnings=warnings)
+    plan = replace(plan, is_overridden=bool(overrides), overridden_paths=paths, warnings=warnings)
     if failures is not None and variant is None:  # the cases can be planned again from the baseline's document
         return replace(plan, document=stated, scenario=scenario.model_copy(update={FAILURES: failures}))
     return plan
@@ -132,7 +131,9 @@ def _plan_with_failures(document: Document, variant: str | None, overrides: tupl
             return replace(plan, document=plan.document | {"variants": document.get("variants", {})})
         return plan
     plan = _variant_plan(changed | {"variants": variants | {case.name: case.variant}}, variant, later)
-    return replace(plan, is_overridden=bool(overrides), warnings=case.notes)
+    _, early_paths = with_settings(with_long_form(document), [each for each in overrides if each not in later])
+    paths = (*early_paths, *plan.overridden_paths)
+    return replace(plan, is_overridden=bool(overrides), overridden_paths=paths, warnings=case.notes)
 
 
 def standard_failures(document: Document, overrides: tuple[str, ...] = ()) -> StandardFailures:

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from fencepost.analysis.causes.facts import Fact
 from fencepost.analysis.causes.loss_causes import LossCauses
 from fencepost.analysis.causes.summary import AnomalySummary
 from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import white_box_of
-from fencepost.analysis.report import Anomaly, CheckResult, RecordStory, build_story
+from fencepost.analysis.report import Anomaly, CheckResult, RecordStory, RunResult, build_story
+from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.result import ProvenFact
 from fencepost.analysis.report.story import ObservedAppend
+from fencepost.analysis.verdicts import PASS
 from fencepost.base.trace.event import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.run.checks.verdicts import NEEDS_READ_BACK, NOT_READ_BACK, VIOLATIONS_SHOWN_MAX
@@ -77,6 +79,15 @@ def check_invariants(invariants: InvariantSet, start_us: int, until_us: float = 
         violation_count=len(bugs),
         unseen=not is_complete and not bugs,
     )
+
+
+def check_settings_reached(result: RunResult, paths: Collection[str]) -> CheckResult | None:
+    """Return an undecided check if a run would pass without having tried one of the settings that the user changed."""
+    unreached = [remark.text for remark in result.remarks if remark.untried and is_among(remark.untried, paths)]
+    if not unreached or result.verdict != PASS.run:
+        return None
+    detail = f"{'; '.join(unreached)}. Raise `duration`, or choose another value"
+    return CheckResult("settings", "finally", "every changed setting was tried", "unknown", "holds", detail)
 
 
 def check_recovery(failure: str, is_read: bool) -> CheckResult:

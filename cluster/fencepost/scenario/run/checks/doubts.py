@@ -20,7 +20,7 @@ from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.queries.limits import unseen_latency_us
 from fencepost.analysis.outages.queries.skipped_records import Skip, skips_among, skips_by_reset
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
-from fencepost.analysis.report import CheckResult, Outcome
+from fencepost.analysis.report import CheckOutcome, CheckResult
 from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
 from fencepost.lab.quantities import seconds_text
@@ -109,7 +109,7 @@ class Doubt(NamedTuple):
     """`outcome` replaces the check's. `is_pending`: more time may remove the doubt."""
 
     reason: str
-    outcome: Outcome = "unknown"
+    outcome: CheckOutcome = "unknown"
     is_pending: bool = False
     is_endless: bool = False
     """Whether it violates a limit with a wait that never ends."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -285,9 +285,18 @@ class Evaluation:
         return found
 
     def result(
-        self, found: Sequence[Found], certain: Sequence[CheckResult] = (), *, narrated: Collection[str] = RUN_VERDICTS
+        self,
+        found: Sequence[Found],
+        certain: Sequence[CheckResult] = (),
+        *,
+        narrated: Collection[str] = RUN_VERDICTS,
+        described: Callable[[RunResult], RunResult] = lambda result: result,
+        further_checks: Callable[[RunResult], Iterable[CheckResult]] = lambda _: (),
     ) -> RunResult:
-        """Apply the doubts to what the checks saw, and return the result. The caller adds the run's name and seed."""
+        """Apply the doubts to what the checks saw, and return the result with its final verdict.
+
+        `described` adds the run's name, seed and remarks. `further_checks` are those that need the rest of the result.
+        """
         invariants, observer, evidence, run = self.invariants, self.observer, self.invariants.evidence, found[-1].run
         start_us, end_us = observer.phases["faults"], observer.phases.get("heal", evidence.time_us)
         settled = settle_firings(found, self._steps)
@@ -342,7 +351,11 @@ class Evaluation:
             has_outlasted_timeouts=self.end.has_outlasted_timeouts,
             overtime=None if stop is None else overtime_of(self.outages, stop.waits, delays, evidence),
         )
-        return self._narrated(result, start_us, end_us) if verdict in narrated else result
+        result = described(result)
+        if further := tuple(further_checks(result)):
+            checks = (*result.checks, *further)
+            result = replace(result, checks=checks, verdict=verdict_of(checks))
+        return self._narrated(result, start_us, end_us) if result.verdict in narrated else result
 
     def _narrated(self, result: RunResult, start_us: int, end_us: int) -> RunResult:
         trace, view = self.observer.trace, self.observer.view

@@ -15,7 +15,7 @@ from fencepost.analysis.cluster.meters import RATE_WINDOW_US
 from fencepost.analysis.invariants.invariant import Invariant, Violation
 from fencepost.analysis.invariants.registry import INVARIANTS, WHITE_BOX
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.report import CheckResult, Outcome, ViolationLocation
+from fencepost.analysis.report import CheckOutcome, CheckResult, ViolationLocation
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.conditions.comparisons import Value
@@ -392,7 +392,7 @@ def _moment_text(moment: StepTime) -> str:
 
 def _result(
     check: PlannedCheck,
-    outcome: Outcome,
+    outcome: CheckOutcome,
     detail: str = "",
     violations: tuple[str, ...] = (),
     *,

@@ -30,7 +30,7 @@ from fencepost.analysis.clients.trace_model import TraceModel
 from fencepost.analysis.cluster.metrics.series import metrics_csv
 from fencepost.analysis.cluster.setting import setting_to_json
 from fencepost.analysis.outcomes.checker import history_of, to_lines
-from fencepost.analysis.report.html.page import ReportedRun, Section, comparison_of, diagram_of, render_page
+from fencepost.analysis.report.html.page import ReportedRun, Section, diagram_of, render_page
 from fencepost.analysis.report.html.replay import Replay, ReplayFold, replay_of
 from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.player import head_of
@@ -124,6 +124,8 @@ class RunFolder:
         self._resolved: Document = {}
         self._findings: Section | None = None
         self._table: Section | None = None
+        self.unfinished: Sequence[tuple[str | None, str]] = ()
+        """Each variant that crashed or did not run, with the reason."""
         self.newest: Path | None = None
         """The folder of the run that was added last."""
 
@@ -195,28 +197,28 @@ class RunFolder:
             else:
                 write_own(self.place / name, json.dumps(document, indent=2) + "\n")
 
-    def folder_of(self, result: RunResult) -> str | None:
-        """Return where a run is, relative to the report, or None if it was not saved."""
-        saved = {(run.result.variant, run.result.seed): run.folder for run in self._runs}
-        return saved.get((result.variant, result.seed))
+    @property
+    def runs(self) -> Sequence[ReportedRun]:
+        """The saved runs."""
+        return self._runs
 
     def add_table(self, table: Section) -> None:
-        """Open the report on a table of more runs than were saved. A single variant has no need for one."""
-        self._table = table if self._has_variants else None
+        """Open the report on a table of runs. A single variant on one backend has no need for one."""
+        self._table = table if self._has_variants or self._has_targets else None
 
-    def add_why(self, findings: Section) -> None:
-        """Add the findings of `--why` to the newest run and to its page of the report."""
-        assert self.newest is not None
-        write_own(self.newest / WHY_FILE, json.dumps(findings.data, indent=2) + "\n")
-        self._runs[-1] = self._runs[-1]._replace(why=findings)
+    def add_why(self, result: RunResult, findings: Section) -> None:
+        """Add the findings of `--why` to a saved run and to its page of the report."""
+        (index,) = (index for index, run in enumerate(self._runs) if run.result.variant == result.variant)
+        write_own(self.place / self._runs[index].folder / WHY_FILE, json.dumps(findings.data, indent=2) + "\n")
+        self._runs[index] = self._runs[index]._replace(why=findings)
 
     def finish(self) -> None:
         """Write the report and the JUnit file for the added runs. Does nothing if there are none."""
         if not self._runs:
             return
-        write_own(self.place / _JUNIT_FILE, junit_xml([run.result for run in self._runs]))
-        if self._has_variants or self._has_targets:
-            save_summary(self.place, comparison=self._table.data if self._table else comparison_of(self._runs))
+        write_own(self.place / _JUNIT_FILE, junit_xml([run.result for run in self._runs], self.unfinished))
+        if self._table is not None:
+            save_summary(self.place, comparison=self._table.data)
         write_own(self.report, render_page(self._resolved, self._runs, self._findings, self._table))
         self.has_report = True
 

@@ -20,7 +20,7 @@ from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.catching_up import awaits_records, behind_readers
 from fencepost.analysis.outcomes.checker import HistoryOperation
 from fencepost.analysis.outcomes.evidence import Evidence
-from fencepost.analysis.report import CheckResult, RunResult, verdict_of
+from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.figures.steady_state import OfferedLoad, RecordTimes, steady_state
 from fencepost.analysis.report.remarks import Remark, remarks_of
 from fencepost.analysis.verdicts import RUN_VERDICTS
@@ -38,7 +38,7 @@ from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, Planne
 from fencepost.scenario.language.planning.planner import step_planner
 from fencepost.scenario.language.planning.step_jitter import jitter_warnings, jittered, movable_steps
 from fencepost.scenario.language.planning.step_planner import StepPlanner
-from fencepost.scenario.run.checks.built_in_checks import check_recovery
+from fencepost.scenario.run.checks.built_in_checks import check_recovery, check_settings_reached
 from fencepost.scenario.run.checks.doubts import Found, Limits
 from fencepost.scenario.run.checks.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.checks.guarantees import setting_of
@@ -171,6 +171,7 @@ class _Runner:
         self.has_overtime, self.measures_waits = may_have_overtime(plan), True
         self.narrated: Collection[str] = RUN_VERDICTS
         self.other_seeds: Sequence[Observation] = ()
+        self._observation: Observation | None = None
         self._attached_us = 0
         self._awaited_timers: Mapping[str, str] = {}
         self._locked_out: Collection[str] = ()
@@ -363,20 +364,26 @@ class _Runner:
             yield CheckResult("durations", "finally", "every fault lasted as stated", "unknown", "holds", detail)
 
     def _finish(self, found: Sequence[Found], evidence: Evidence) -> Run:
-        result = self._result(found, evidence)
-        observation = self._observe_failure(result)
-        if observation is not None and (survival := check_survival(self._plan, observation)):
-            checks = (*result.checks, survival)
-            result = replace(result, checks=checks, verdict=verdict_of(checks))
+        result = self._evaluation.result(
+            found, narrated=self.narrated, described=self._described, further_checks=self._further_checks
+        )
+        result = with_start_up_advice(result, self._evaluation, partial(self._evaluate_again, evidence))
         return Run(
-            result,
+            with_incident(result, self._plan, self._charts.get(self._evaluation)),
             self._observer.trace,
             self._programs.results,
             self._evaluation.history,
             waits=self._evaluation.outages.all_waits(evidence.time_us),
             unread_outcomes=evidence.unread_outcomes,
-            observation=observation,
+            observation=self._observation,
         )
+
+    def _further_checks(self, result: RunResult) -> Iterator[CheckResult]:
+        self._observation = self._observe_failure(result)
+        if self._observation is not None and (survival := check_survival(self._plan, self._observation)):
+            yield survival
+        elif unreached := check_settings_reached(result, self._plan.overridden_paths):
+            yield unreached
 
     def _observe_failure(self, result: RunResult) -> Observation | None:
         """Return what an imported failure did. A script replaces the scenario's steps, and so its failure."""
@@ -519,10 +526,8 @@ class _Runner:
         feed_trace(evaluation, self._observer.trace, self._observer.phases)
         return evaluation.result(evaluation.found(replace(evidence, unread_outcomes={})))
 
-    def _result(self, found: Sequence[Found], evidence: Evidence) -> RunResult:
-        """Settle the checks, and add the run's identity, its throughput, and how it differed from the plan."""
-        result = self._evaluation.result(found, narrated=self.narrated)
-        result = with_start_up_advice(result, self._evaluation, partial(self._evaluate_again, evidence))
+    def _described(self, result: RunResult) -> RunResult:
+        """Add the run's identity, its throughput, and how it differed from the plan."""
         drawn_us = movable_steps(self._plan) if self._plan.scenario.step_jitter else {}
         load, trace = self._load(), self._observer.trace
         steady = steady_state(load, trace, RecordTimes(trace)) if self._plan.scenario.measures_throughput else None
@@ -533,7 +538,7 @@ class _Runner:
             *unreached_starts(self._plan.clients, self._load_us()),
             *unreached_settings(self._plan.steps, moments),
         ]
-        result = replace(
+        return replace(
             result,
             load=load,
             steady_state=steady,
@@ -559,4 +564,3 @@ class _Runner:
             replay=self._replay,
             virtual_s=to_seconds(self._target.now_us()),
         )
-        return with_incident(result, self._plan, self._charts.get(self._evaluation))

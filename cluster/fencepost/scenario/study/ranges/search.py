@@ -26,7 +26,7 @@ CONFIRMING_SEEDS_MIN = 20
 _SPLIT_VALUES_MAX = 5
 """Ends that fail may hide a window between them. Every gap is halved until there are more values than this."""
 
-Outcomes: TypeAlias = Mapping[Decimal, Mapping[int, bool]]
+Passes: TypeAlias = Mapping[Decimal, Mapping[int, bool]]
 """Whether each run ended as expected, by value and seed."""
 
 Runs: TypeAlias = list[tuple[Decimal, int]]
@@ -47,7 +47,7 @@ class Window(NamedTuple):
         return [(working, failing) for working, failing in edges if failing is not None]
 
 
-class Answer(NamedTuple):
+class Windows(NamedTuple):
     """The end of a search: the windows that work, in ascending order."""
 
     windows: tuple[Window, ...]
@@ -65,11 +65,11 @@ class Answer(NamedTuple):
         return "threshold" if len(self.boundaries) == 1 else "not monotonic"
 
 
-def next_step(span: ValueRange, seeds: Sequence[int], outcomes: Outcomes) -> Runs | Answer:
+def next_step(span: ValueRange, seeds: Sequence[int], outcomes: Passes) -> Runs | Windows:
     """Return the values and seeds to run next, or the answer."""
     if not outcomes:
         return [(value, seed) for value in (span.low, span.high) for seed in seeds[:PROBE_SEEDS]]
-    answer = Answer(tuple(_windows(outcomes)))
+    answer = Windows(tuple(_windows(outcomes)))
     if not answer.windows:
         return _probes_of_gaps(span, seeds, sorted(outcomes)) or answer
     if probes := [run for edge in answer.boundaries for run in _probes_of_boundary(span, seeds, outcomes, *edge)]:
@@ -80,7 +80,7 @@ def next_step(span: ValueRange, seeds: Sequence[int], outcomes: Outcomes) -> Run
     return [(value, seeds[0]) for window in answer.windows for value in _untried(span, outcomes, window)] or answer
 
 
-def common_windows(answers: Sequence[Answer]) -> list[Window]:
+def common_windows(answers: Sequence[Windows]) -> list[Window]:
     """Return the stretches that lie in a window of every answer. They know no failing neighbors."""
     common = [Window(window.low, window.high) for window in answers[0].windows]
     for answer in answers[1:]:
@@ -91,7 +91,7 @@ def common_windows(answers: Sequence[Answer]) -> list[Window]:
     return common
 
 
-def _windows(outcomes: Outcomes) -> Iterator[Window]:
+def _windows(outcomes: Passes) -> Iterator[Window]:
     tried = sorted(outcomes)
     lower, higher = {high: low for low, high in pairwise(tried)}, dict(pairwise(tried))
     for works, stretch in groupby(tried, lambda value: all(outcomes[value].values())):
@@ -101,7 +101,7 @@ def _windows(outcomes: Outcomes) -> Iterator[Window]:
 
 
 def _probes_of_boundary(
-    span: ValueRange, seeds: Sequence[int], outcomes: Outcomes, working: Decimal, failing: Decimal
+    span: ValueRange, seeds: Sequence[int], outcomes: Passes, working: Decimal, failing: Decimal
 ) -> Runs:
     """Return the next runs of a bisection, or none if the two values are neighbors."""
     probe_seeds = _probe_seeds(seeds, outcomes[failing])
@@ -111,7 +111,7 @@ def _probes_of_boundary(
     return [] if middle is None else [(middle, seed) for seed in probe_seeds]
 
 
-def _untried(span: ValueRange, outcomes: Outcomes, window: Window) -> list[Decimal]:
+def _untried(span: ValueRange, outcomes: Passes, window: Window) -> list[Decimal]:
     """Return the values that close the wide gaps in a window."""
     tried = sorted(value for value in outcomes if window.low <= value <= window.high)
     return [value for low, high in pairwise(tried) for value in span.steps(low, high)]

@@ -6,14 +6,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
+from fencepost.analysis.report.measured_checks import MeasuredCheck
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
 from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
-from fencepost.scenario.study.combinations import Combination, SweepPlan
+from fencepost.scenario.study.combinations import Combination
+from fencepost.scenario.study.outcome import CRASHED, Outcome, severity
 from fencepost.scenario.study.ranges.rounds import Search
 from fencepost.scenario.study.ranges.search import Window
 from fencepost.scenario.study.ranges.values import ValueRange
-from fencepost.scenario.study.runs import CRASHED, MeasuredRun
+from fencepost.scenario.study.study import Study
 
 _VERDICTS = {"threshold": PASS, "all": PASS, "none": FAIL, "not monotonic": INCONCLUSIVE}
 
@@ -25,9 +27,9 @@ class RangeResult:
     name: str
     label: str
     span: ValueRange
-    plan: SweepPlan
+    study: Study
     search: Search
-    runs: Mapping[Combination, Sequence[MeasuredRun]]
+    runs: Mapping[Combination, Sequence[Outcome]]
 
     @property
     def verdict(self) -> VerdictWords:
@@ -52,13 +54,13 @@ class RangeResult:
         return [(self.span.text(window.low), self.span.text(window.high)) for window in windows]
 
     @property
-    def working_runs(self) -> list[MeasuredRun]:
+    def working_runs(self) -> list[Outcome]:
         """The runs of the values that work."""
         working = (value for value, by_seed in sorted(self.search.outcomes.items()) if all(by_seed.values()))
         return [run for value in working for run in self._runs_at(value)]
 
     @property
-    def nearest_failure(self) -> MeasuredRun | None:
+    def nearest_failure(self) -> Outcome | None:
         """A run just beyond the first boundary that did not end as expected."""
         return next((self._bad_runs(failing)[0] for _, failing in self._boundaries), None)
 
@@ -83,45 +85,45 @@ class RangeResult:
             return f"the search of {self._whole_range} did not finish."
         if self.search.answer.kind == "none":
             return f"no value tried in {self._whole_range} works."
-        finding = f"the checks {'end as expected' if self.plan.expects_violation else 'hold'} {self.extent()}"
+        finding = f"the checks {'end as expected' if self.study.expects_violation else 'hold'} {self.extent()}"
         if self.search.answer.kind == "not monotonic":
             return f"the results are not monotonic, so there is no threshold: {finding}."
         return f"{finding}."
 
-    def headline(self) -> str:
-        """Return the answer, the evidence against the next value, and the scenario's own value."""
+    def headline(self) -> list[str]:
+        """Return the answer, and then its evidence with the scenario's own value."""
         own = self.search.start.own_value
         own_text = f"The scenario has {own}." if own else "The scenario does not set it."
         if self.search.start.is_default:
             own_text = f"The default is {own}."
-        text = f"{self._finding()} {own_text}"
-        return shown(f"{self.label}: {text}" if self.label else text)
+        finding, evidence = self._finding()
+        return [shown(f"{self.label}: {finding}" if self.label else finding), shown(f"{evidence} {own_text}".lstrip())]
 
-    def _finding(self) -> str:
-        holds = "Every check ends as expected" if self.plan.expects_violation else "Every check holds"
-        seeds, tried = len(self.plan.seeds), count(len(self.search.outcomes), "value")
+    def _finding(self) -> tuple[str, str]:
+        holds = "Every check ends as expected" if self.study.expects_violation else "Every check holds"
+        seeds, tried = len(self.study.seeds), count(len(self.search.outcomes), "value")
         if self.search.answer is None:
-            return f"The search of {self._whole_range} has no answer yet."
+            return f"The search of {self._whole_range} has no answer yet.", ""
         match self.search.answer.kind:
             case "all":
-                return f"{holds} at all {tried} tried in {self._whole_range}, and at both ends on {seeds} seeds."
+                return f"{holds} at all {tried} tried in {self._whole_range}, and at both ends on {seeds} seeds.", ""
             case "none":
                 ends = f"With {self._failure(self.span.low)} seeds, and with {self._failure(self.span.high)}."
-                return f"No value works among the {tried} tried in {self._whole_range}. {ends}"
+                return f"No value works among the {tried} tried in {self._whole_range}.", ends
         _, failing = self._boundaries[0]
         failure = f"With {self._failure(failing)}."
         if self.threshold:
-            return f"{holds} {self.extent()}, on {seeds} of {seeds} seeds. {failure}"
-        return f"The results are not monotonic. {holds} {self.extent()}. {failure}"
+            return f"{holds} {self.extent()}, on {seeds} of {seeds} seeds.", failure
+        return f"The results are not monotonic. {holds} {self.extent()}.", failure
 
     def _failure(self, value: Decimal) -> str:
         """Such as `9500, no-errors fails on 1 of 20`."""
         bad = self._bad_runs(value)
         if bad[0].unexpected_checks:
-            check, outcome = bad[0].unexpected_checks[0]
-            bad = [run for run in bad if (check, outcome) in run.unexpected_checks]
-            predicate = {"violated": "fails", "holds": "holds unexpectedly"}.get(outcome, "is inconclusive")
-            problem = f"{check} {predicate}"
+            first = bad[0].unexpected_checks[0]
+            bad = [run for run in bad if _has_same(run, first)]
+            predicate = {"violated": "fails", "holds": "holds unexpectedly"}.get(first.outcome, "is inconclusive")
+            problem = f"{first.id} {predicate}"
         else:
             bad = [run for run in bad if run.verdict == bad[0].verdict]
             problem = "the run crashes" if bad[0].verdict == CRASHED else "the run is inconclusive"
@@ -135,13 +137,17 @@ class RangeResult:
     def _boundaries(self) -> list[tuple[Decimal, Decimal]]:
         return [] if self.search.answer is None else self.search.answer.boundaries
 
-    def _runs_at(self, value: Decimal) -> Sequence[MeasuredRun]:
+    def _runs_at(self, value: Decimal) -> Sequence[Outcome]:
         return self.runs[self.search.combinations[value]]
 
-    def _bad_runs(self, value: Decimal) -> list[MeasuredRun]:
-        """Return a value's runs that did not end as expected, failures first."""
+    def _bad_runs(self, value: Decimal) -> list[Outcome]:
+        """Return a value's runs that did not end as expected, the worst first."""
         bad = [run for run in self._runs_at(value) if run.verdict != PASS.run]
-        return sorted(bad, key=lambda run: (run.verdict != FAIL.run, run.seed))
+        return sorted(bad, key=severity, reverse=True)
+
+
+def _has_same(run: Outcome, check: MeasuredCheck) -> bool:
+    return any(own.id == check.id and own.outcome == check.outcome for own in run.unexpected_checks)
 
 
 def common_sentence(name: str, span: ValueRange, windows: Sequence[Window], others: Sequence[str]) -> str:

@@ -22,6 +22,15 @@ export const verdict = ({ closing, tone, problems = [], warnings }, stated = [])
   warnings.filter((own) => !stated.some((one) => one.includes(own))).map((text) => h("p.warning", {}, `○ ${text}`)),
 ];
 
+/** @param {Comparison} comparison */
+export const causeList = ({ causes = [] }) =>
+  causes.length > 0 &&
+  h(
+    "div",
+    { id: "causes" },
+    causes.map((cause) => h("p.finding", {}, cause)),
+  );
+
 /** Stands in for a row's run in a file that does not have it. @param {Comparison} comparison @param {number} row */
 export const replayCommands = (comparison, row) =>
   h(

@@ -7,7 +7,7 @@ import { button, h } from "../draw/dom.js";
 import { withExperiment } from "../experiment/column.js";
 import { draftOf } from "../experiment/draft.js";
 import { tuneButton } from "../experiment/tune.js";
-import { heading, headingOf, replayCommands, verdict } from "./findings.js";
+import { heading, headingOf, causeList, replayCommands, verdict } from "./findings.js";
 import { importFindings } from "./imported.js";
 import { hidesSettings, incidentPage, leadingStory } from "./incident.js";
 import { accountSection, FIRST_OBSTACLES, momentPicture, runButtons, runDetails, unexpectedLines } from "./run.js";
@@ -69,10 +69,13 @@ function seedPicker(session, { runs }) {
   return runs.length > 1 && h("select", { "aria-label": "Run to show", onchange }, options);
 }
 
+/** Up to 0.14.0, only such a table had causes. @param {Comparison} comparison */
+const hasCases = (comparison) => comparison.has_cases ?? comparison.causes !== undefined;
+
 /** A picture explains a lost record, but only its account explains a wait. @param {Comparison} comparison @param {RunSummary | null | undefined} summary */
-function leadsWithAccount({ causes }, summary) {
+function leadsWithAccount(comparison, summary) {
   const isWait = ["send-wait", "read-wait"].includes(summary?.harm?.kind ?? "");
-  return Boolean(summary?.accounts?.length) && (isWait || causes !== undefined);
+  return Boolean(summary?.accounts?.length) && (isWait || hasCases(comparison));
 }
 
 /** @param {Session} session @param {Comparison} comparison @param {number} width */
@@ -80,13 +83,13 @@ function selectedRun(session, comparison, width) {
   const { row, resultPlayer: player } = session;
   const { summary } = player;
   if (isReport && !session.other && !includedRun(session.source)) return replayCommands(comparison, row);
-  // A run whose checks hold is still inconclusive in a sweep if its varied value never applied.
+  // The row may come from another release or backend than this run.
   const { problem } = comparison.rows[row].runs.find(({ source }) => source.seed === session.source.seed) ?? {};
   const isUnexplained = summary?.checks.every((check) => check.is_as_expected);
   const sentences = summary ? [...summary.sentences, summary.recovery] : [player.error ? "" : "Opening this run…"];
   const account = summary && leadsWithAccount(comparison, summary) && accountSection(session, summary);
   const laterSentences = account ? sentences.splice(1) : [];
-  const name = (comparison.causes && player.head.variant) || rowName(comparison, row);
+  const name = (hasCases(comparison) && player.head.variant) || rowName(comparison, row);
   return h(
     "div",
     { id: "selected-run" },
@@ -124,12 +127,7 @@ function severalRuns(session, comparison, width) {
     headingOf(comparison),
     h("div", {}, session.isSweeping ? h("p.soft", {}, "These are the runs so far.") : conclusion),
     comparisonTable(comparison, session.row, open, session.update),
-    comparison.causes &&
-      h(
-        "div",
-        { id: "causes" },
-        comparison.causes.map((cause) => h("p.finding", {}, cause)),
-      ),
+    causeList(comparison),
     h(
       "div",
       {},

@@ -1,4 +1,4 @@
-// What analysis/report/summary and scenario/study/summary.py send. Times are seconds since the faults began.
+// What analysis/report/summary and scenario/study/formats/page.py send. Times are seconds since the faults began.
 
 type Harm = {
   kind:
@@ -132,14 +132,16 @@ type Comparison = Findings & {
   legend: string;
   /** The part of it that the main columns need. */
   short_legend?: string;
-  /** Only the table of the standard failures has this: a sentence for each broken check. */
+  /** Results of earlier releases may lack the rest. This has a paragraph for each broken check. */
   causes?: string[];
-  /** Only a sweep has the rest. */
+  /** Whether a row stands for several variants. */
+  has_cases?: boolean;
   notes?: string[];
   /** The row that a range found. */
   recommended_row?: number | null;
   suggests_jitter?: boolean;
   plots?: Plot[];
+  /** These three are for a table whose runs are simulated when they are opened. */
   backend?: string;
   rerun_note?: string;
   experiment?: { vary: string[]; seed: string; seeds: string; set: string[]; variants: string[] };

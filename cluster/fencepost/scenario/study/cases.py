@@ -1,4 +1,4 @@
-"""Chooses the variants that a command runs for a scenario with `failures`."""
+"""Chooses the variants that a study runs for a scenario with `failures`."""
 
 from __future__ import annotations
 
@@ -24,16 +24,6 @@ class ChosenFailures:
     cases: Mapping[str, FailureCase]
     left_out: Mapping[str, str]
 
-    def row_of(self, variant: str | None) -> str:
-        """Return the kind of a case, or the name of another variant."""
-        name = variant or ""
-        return self.cases[name].kind if name in self.cases else name
-
-    def lags(self, variant: str | None) -> bool:
-        """Whether a variant is a case that judges no waits."""
-        case = self.cases.get(variant or "")
-        return case is not None and case.lags
-
 
 def choose_failures(
     document: Document,
@@ -46,7 +36,7 @@ def choose_failures(
 
     Raises ScenarioError.
     """
-    if variant is not None and variant not in KINDS:
+    if variant not in (None, *KINDS):
         return None
     failures = standard_failures(document, overrides)
     if not failures.cases:

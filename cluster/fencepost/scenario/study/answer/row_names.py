@@ -1,4 +1,4 @@
-"""States each remark of a sweep's runs once, with the rows of the table that it concerns."""
+"""Names the rows of a table by their settings, for a sentence that concerns only some of them."""
 
 from __future__ import annotations
 
@@ -7,13 +7,16 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 from fencepost.analysis.report.figures.table import Row, Table
 from fencepost.base.plain_text import shown
-from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.outcome import Outcome
+
+VARIANT, FAILURE = "variant", "failure"
+"""The headings that are no settings."""
 
 _ROWS_NAMED_MAX = 4
 
 
 def with_rows(
-    table: Table, runs_by_row: Sequence[Sequence[MeasuredRun]], texts_of: Callable[[MeasuredRun], Iterable[str]]
+    table: Table, runs_by_row: Sequence[Sequence[Outcome]], texts_of: Callable[[Outcome], Iterable[str]]
 ) -> Iterator[str]:
     """Yield each distinct text of the runs, followed by its rows, as in `(acks=1: 2 of 6 runs)`."""
     run_counts: defaultdict[str, Counter[int]] = defaultdict(Counter)
@@ -33,9 +36,15 @@ def settings_of(table: Table, row: Row) -> list[str]:
     return [shown(f"{heading}={label}") for heading, label in zip(table.headings, row.labels, strict=True)]
 
 
+def names_of(table: Table, row: Row) -> list[str]:
+    """Like `settings_of`, but a variant or a kind of failure needs no heading."""
+    named = zip(table.headings, row.labels, settings_of(table, row), strict=True)
+    return [shown(label) if heading in (VARIANT, FAILURE) else setting for heading, label, setting in named]
+
+
 def _rows_text(table: Table, indexes: Collection[int]) -> str:
     """Name some rows by their settings, without the settings that are not needed to exclude the other rows."""
-    settings = [settings_of(table, row) for row in table.rows]
+    settings = [names_of(table, row) for row in table.rows]
     others = [set(own) for index, own in enumerate(settings) if index not in indexes]
     names: list[list[str]] = []
     for index in indexes:

@@ -16,8 +16,8 @@ from fencepost.analysis.report.figures.table import Row, Table
 from fencepost.analysis.verdicts import FAIL
 from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
-from fencepost.scenario.study.effects import contrast_text, shared_settings
-from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.answer.effects import contrast_text, shared_settings
+from fencepost.scenario.study.outcome import Outcome
 
 _WAIT = Figure("wait")
 _INACTIVE = Figure("inactive")
@@ -27,19 +27,19 @@ _SENTENCES_MAX = 2
 _SEEDS_MIN = 3
 """With two seeds, the ranges of two equivalent settings still lie apart in one sweep of three."""
 
-_RunsByRow = Sequence[Sequence[MeasuredRun]]
+_RunsByRow = Sequence[Sequence[Outcome]]
 
 
 @dataclass(frozen=True, slots=True)
 class _Affected:
     """Some of a sweep's runs, and the settings that they share."""
 
-    runs: Sequence[MeasuredRun]
+    runs: Sequence[Outcome]
     out_of: str
     shared: Sequence[str]
 
     @classmethod
-    def of(cls, table: Table, runs_by_row: _RunsByRow, is_affected: Callable[[MeasuredRun], bool]) -> _Affected:
+    def of(cls, table: Table, runs_by_row: _RunsByRow, is_affected: Callable[[Outcome], bool]) -> _Affected:
         rows = [row for row, runs in zip(table.rows, runs_by_row, strict=True) if any(map(is_affected, runs))]
         runs = [run for runs in runs_by_row for run in runs if is_affected(run)]
         return cls(runs, _all_runs_text(table), shared_settings(table, rows))
@@ -64,7 +64,7 @@ def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> H
     """Describe the harm in a sweep, and name the settings that made a difference. Seeds alone have no settings."""
     runs = [run for runs in runs_by_row for run in runs]
     harms = _harms(table, runs_by_row)
-    errors, caveats = _errors_text(runs), [_unknown_loss_text(table)]
+    errors, caveats = errors_text(runs), [_unknown_loss_text(table)]
     lost_later = _Affected.of(table, runs_by_row, lambda run: run.has_lost_in_overtime and not run.figures.harm(LOST))
     if lost_later.runs:
         caveats.append(lost_later.sentence("lost probes that were sent after the duration"))
@@ -97,11 +97,6 @@ def headline_of(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> H
     return Headline(" ".join(leading), [text for text in (*caveats, errors, chance) if text and text not in leading])
 
 
-def range_footnotes(runs: Sequence[MeasuredRun]) -> list[str]:
-    """Return what the table of a range does not show."""
-    return list(filter(None, [_errors_text(runs)]))
-
-
 def _contrasts(table: Table, figures: Sequence[Figure]) -> list[str]:
     texts = {figure: text for figure in figures if (text := contrast_text(table, figure))}
     primary = [figure for figure in texts if not figure.definition.is_secondary]
@@ -126,7 +121,7 @@ def _unknown_loss_text(table: Table) -> str:
     )
 
 
-def _no_loss_text(runs: Sequence[MeasuredRun]) -> str:
+def _no_loss_text(runs: Sequence[Outcome]) -> str:
     has_clients = any(figure.role for run in runs for figure in run.figures.values)
     if not has_clients and any(run.figures.amount(_INACTIVE) for run in runs):
         return ""
@@ -144,14 +139,14 @@ def _time_sentences(table: Table) -> Iterator[str]:
         yield f"The cluster had no active controller for {range_of(_INACTIVE, table.runs)}."
 
 
-def worst_harm_text(run: MeasuredRun) -> str:
+def worst_harm_text(run: Outcome) -> str:
     """Name the worst harm of a run that has any, such as `records lost: 15`."""
     total = next(total for total in map(Figure, DEFINITIONS) if run.figures.harm(total))
     return f"{total.title}: {run.figures.measured_harm(total).text(total.text)}"
 
 
 def _recovery_text(table: Table, runs_by_row: _RunsByRow, *, has_faults: bool) -> str:
-    def is_behind(run: MeasuredRun) -> bool:
+    def is_behind(run: Outcome) -> bool:
         return run.figures.is_cut_short or (run.had_backlog and not has_faults)
 
     cut_short = _Affected.of(table, runs_by_row, is_behind)
@@ -186,7 +181,8 @@ def _harm_sentence(total: Figure, harmed: _Affected) -> str:
     return harmed.sentence(predicate.format(f"{total.range_text(amounts)} {noun}"))
 
 
-def _errors_text(runs: Sequence[MeasuredRun]) -> str:
+def errors_text(runs: Sequence[Outcome]) -> str:
+    """Name the commonest errors with which sends ended, which no table shows."""
     errors = Counter(error for run in runs for error in run.send_errors)
     names = [shown(error) for error, _ in errors.most_common(_ERRORS_SHOWN_MAX)]
     if others := len(errors) - len(names):

@@ -9,7 +9,7 @@ from itertools import combinations
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import range_of
 from fencepost.analysis.report.figures.table import Row, Table
-from fencepost.scenario.study.remarks import settings_of
+from fencepost.scenario.study.answer.row_names import settings_of
 
 
 def effective_settings(table: Table, figure: Figure) -> set[int]:

@@ -1,4 +1,4 @@
-"""The geometry of a sweep's plots, in pixels. The setting with the most values is on the x axis."""
+"""The geometry of an answer's plots, in pixels. The setting with the most values is on the x axis."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from itertools import pairwise
 from math import ceil, floor, log10
 
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.analysis.report.figures.table import Row, Table
+from fencepost.analysis.report.figures.table import Row
 from fencepost.analysis.report.layout import shortened
 from fencepost.base.plain_text import shown
 from fencepost.lab.quantities import DURATION, parse_duration_us
-from fencepost.scenario.study.remarks import settings_of
-from fencepost.scenario.study.results import SweepResults
-from fencepost.scenario.study.runs import MeasuredRun
+from fencepost.scenario.study.answer.answer import Answer
+from fencepost.scenario.study.answer.row_names import settings_of
+from fencepost.scenario.study.outcome import Outcome
 
 LEFT, RIGHT, TOP, BOTTOM = 90, 560, 62, 250
 """The area of the points."""
@@ -81,36 +81,28 @@ class Plot:
         return title[0].upper() + title[1:] + (f", {self.figure.definition.unit}" if self.figure.is_time else "")
 
 
-def plots_of(results: SweepResults, table: Table | None = None) -> list[Plot]:
-    """Return a plot for each column that changes, unless an earlier one has the same numbers.
-
-    If no column changes, the figures that the table omits are plotted instead, unless the scenario chose its figures.
-    """
-    table = table or results.table()
-    has_changing_column = any(map(table.differs, table.columns))
-    if not has_changing_column and not results.plan.figures:
-        table = results.wide_table()
+def plots_of(answer: Answer) -> list[Plot]:
+    """Return a plot for each figure that the answer plots, unless an earlier one has the same numbers."""
     by_cells: dict[tuple[str, ...], Figure] = {}
-    for figure in filter(table.differs, table.columns):
-        by_cells.setdefault(table.cells(figure), figure)
-    return [plot_of(results, table, figure) for figure in by_cells.values()]
+    for figure in answer.plotted:
+        by_cells.setdefault(answer.table.cells(figure), figure)
+    return [plot_of(answer, figure) for figure in by_cells.values()]
 
 
-def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
+def plot_of(answer: Answer, figure: Figure) -> Plot:
     """Return the plot of a figure that was measured."""
-    choices = [list(dict.fromkeys(labels)) for labels in zip(*(row.labels for row in table.rows), strict=True)]
-    ranges = results.ranges()
-    if ranges:
-        axis = results.range_column(table)
+    table, searched = answer.table, answer.searched
+    if searched is not None:
+        axis = searched.heading
         # A search crowds its values around the threshold, so they are spaced evenly.
-        tried = sorted({value for result in ranges for value in result.search.combinations})
-        places, note = _scaled(list(map(ranges[0].span.text, tried)), range(len(tried))), _NOT_TO_SCALE
+        places, note = _scaled(searched.values, range(len(searched.values))), _NOT_TO_SCALE
     else:
+        choices = [list(dict.fromkeys(labels)) for labels in zip(*(row.labels for row in table.rows), strict=True)]
         axis = choices.index(max(choices, key=lambda values: (len(values), bool(_numbers(values)))))
         places, note = _places(choices[axis])
     ticks = _round_values(table.values(figure), is_count=figure.is_count)
     points: defaultdict[str, list[Point]] = defaultdict(list)
-    for index, (row, runs) in enumerate(zip(table.rows, results.by_combination(), strict=True)):
+    for index, (row, runs) in enumerate(zip(table.rows, (own.outcomes for own in answer.rows), strict=True)):
         if not runs:
             continue
         settings, median = settings_of(table, row), _median_run(row, runs, figure)
@@ -122,19 +114,19 @@ def plot_of(results: SweepResults, table: Table, figure: Figure) -> Plot:
             is_lower_bound=row.typical(figure).is_lower_bound,
             text=f"{', '.join(settings)}: {row.cell(figure)} ({row.verdict})",
             seed=str(median.seed),
-            replay=results.replay(median),
+            replay=answer.replay(median),
         )
         points[", ".join(settings[:axis] + settings[axis + 1 :])].append(point)
     series = [Series(label, sorted(own, key=lambda point: point.x)) for label, own in points.items()]
     y_ticks = [(_height(value, ticks), f"{value:,.10g}") for value in ticks]
-    found = {edge: places[edge] for result in ranges for edge in result.edges}
-    thresholds = [(place, value) for value, place in found.items()]
+    thresholds = [] if searched is None else [(places[edge], edge) for edge in searched.edges]
     return Plot(figure, shown(table.headings[axis]) + note, _x_ticks(places), y_ticks, series, thresholds)
 
 
-def _median_run(row: Row, runs: Sequence[MeasuredRun], figure: Figure) -> MeasuredRun:
+def _median_run(row: Row, runs: Sequence[Outcome], figure: Figure) -> Outcome:
+    """A row that has only the worst of each figure pairs it with its worst run."""
     median = row.median(figure)
-    return next(run for run, figures in zip(runs, row.runs, strict=True) if figures.values.get(figure) == median)
+    return next(run for run, figures in zip(runs, row.runs, strict=False) if figures.values.get(figure) == median)
 
 
 def _heights(row: Row, figure: Figure, ticks: Sequence[float]) -> tuple[float, float, float] | None:

@@ -1,8 +1,9 @@
-"""Renders a sweep as a page and as SVG files. All of the user's text is escaped."""
+"""Renders an answer as a page without runs, as SVG files and for a notebook. All of the user's text is escaped."""
 
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,10 +19,12 @@ from fencepost.analysis.report.player import report_page
 from fencepost.lab.output_files import free_path, require_own, write_own, writing
 from fencepost.scenario.language.programs.secret_values import without_secrets
 from fencepost.scenario.run.output.run_folder import REPORT, SUMMARY_FILE, save_summary
-from fencepost.scenario.study import plots
-from fencepost.scenario.study.one_table import fitted
-from fencepost.scenario.study.results import SweepResults
-from fencepost.scenario.study.summary import sweep_summary
+from fencepost.scenario.study.answer.answer import Answer
+from fencepost.scenario.study.formats import plots
+from fencepost.scenario.study.formats.page import simulating_page_data
+from fencepost.scenario.study.formats.rows import data_rows
+from fencepost.scenario.study.formats.terminal import answer_text
+from fencepost.scenario.study.outcome_set import OutcomeSet
 
 if TYPE_CHECKING:
     from jinja2 import Template
@@ -32,42 +35,34 @@ _NAME_LENGTH_MAX = 80
 _STYLESHEETS = ("drawing.css", "page.css", "result.css")
 
 
-def save_sweep(results: SweepResults, folder: Path) -> Path:
+def save_sweep(answer: Answer, outcomes: OutcomeSet, folder: Path) -> Path:
     """Write the page, its plots and the runs as CSV, and return the path of the page. Raises OSError and LabError."""
     require_own(folder, SWEEP_FILES)
     with writing(folder, [_ROWS_FILE]):
-        save_csv(results.rows(), folder / _ROWS_FILE)
+        save_csv(data_rows(outcomes), folder / _ROWS_FILE)
     names: list[str] = []
-    table = results.table()
-    for figure in _figures_with_files(results):
+    for figure in _figures_with_files(answer):
         stem = "-".join(re.findall(r"[a-z0-9_]+", figure.name.lower()))[:_NAME_LENGTH_MAX]
         name = f"{stem}.{len(names)}.svg" if f"{stem}.svg" in names else f"{stem}.svg"
         path = free_path(folder / name)  # the names depend on the results, so they were not checked before the runs
         names.append(path.name)
-        write_own(path, plot_svg(plots.plot_of(results, table, figure)))
-    plan, page = results.plan, folder / REPORT
+        write_own(path, plot_svg(plots.plot_of(answer, figure)))
+    study, page = outcomes.study, folder / REPORT
     scenario = yaml.safe_dump(
-        without_secrets(plan.document), sort_keys=False, allow_unicode=True, default_flow_style=None
+        without_secrets(study.document), sort_keys=False, allow_unicode=True, default_flow_style=None
     )
-    summary = sweep_summary(results)
+    summary = simulating_page_data(answer, study)
     save_summary(folder, comparison=summary, scenario=scenario)
     embedded = {"comparison": summary, "scenario": scenario, "files": [_ROWS_FILE, *names]}
-    text = sweep_text(results)
+    text = answer_text(answer)
     write_own(page, report_page(summary["name"], text, embedded, entry="report-sweep.js", stylesheets=_STYLESHEETS))
     return page
 
 
-def sweep_text(results: SweepResults) -> str:
-    """Return the headline, table and verdict as the terminal has them."""
-    ending = filter(None, (results.moments_hint(), results.closing_line()))
-    lines = fitted(results.table(), results.plan).lines
-    return "\n".join([results.headline(), *lines, *results.footnotes(), *results.remarks(), *ending])
-
-
-def _figures_with_files(results: SweepResults) -> list[Figure]:
-    """Return each figure that differs between the combinations, even if the page omits it."""
-    table = results.table()
-    figures = [*results.wide_table().columns, *table.columns, *table.others, *table.totals]
+def _figures_with_files(answer: Answer) -> list[Figure]:
+    """Return each figure that differs between the rows, even if the page omits it."""
+    table, wide = answer.table, answer.tables.wide
+    figures = [*wide.columns, *table.columns, *table.others, *wide.totals]
     return list(dict.fromkeys(filter(table.differs, figures)))
 
 
@@ -76,12 +71,13 @@ def plot_svg(plot: plots.Plot) -> Markup:
     return Markup(_template("plot.svg").render(plot=plot, area=plots))
 
 
-def notebook_html(results: SweepResults) -> str:
-    """Return the headline, plots and table, without styles that would affect the rest of a notebook."""
-    drawn = map(plot_svg, plots.plots_of(results))
-    return _template("notebook.html").render(
-        results=results, table=results.table(), plots=drawn, time_legend=time_legend
+def notebook_html(answer: Answer) -> str:
+    """Return the headline, plots, table and causes, without styles that would affect the rest of a notebook."""
+    table = replace(
+        answer.tables.wide, columns=[each for each in answer.tables.wide.columns if each in answer.tables.first]
     )
+    drawn = map(plot_svg, plots.plots_of(answer))
+    return _template("notebook.html").render(answer=answer, table=table, plots=drawn, time_legend=time_legend)
 
 
 @cache

@@ -1,0 +1,126 @@
+"""The findings of the standard failures: how many kinds broke a check, and what the answer covers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from fencepost.analysis.plurals import noun_for
+from fencepost.analysis.report.check_findings import failed_checks
+from fencepost.analysis.report.figures.definitions import LOST
+from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords, worst
+from fencepost.analysis.wording import count, listed, some_of
+from fencepost.base.plain_text import shown
+from fencepost.scenario.study.answer.answer import Findings
+from fencepost.scenario.study.answer.rows import RowGroup, Rows
+from fencepost.scenario.study.outcome import CRASHED, Outcome
+
+
+def findings_of_failures(rows: Rows) -> Findings:
+    """Return the findings. With varied values, each combination of them has a sentence."""
+    outcomes, expected = rows.outcomes, rows.study.run_count
+    is_complete = len(outcomes) == expected
+    verdict = worst([*(outcome.words for outcome in outcomes), PASS if is_complete else INCONCLUSIVE])
+    groups = [group for group in rows.groups if group.outcomes]
+    if not is_complete and verdict is not FAIL:
+        reason = f"Only {len(outcomes)} of {expected} runs finished."
+        headline = [[reason]]
+    elif rows.study.variations:
+        by_values = _by_values(rows, groups)
+        headline = [[f"{values}: {_finding(own)}"] for values, own in by_values.items()]
+        reason = _passing_values(by_values)
+    else:
+        reason = _finding(groups)
+        headline = [[reason]]
+    heading = [sentence for (sentence,) in headline]
+    lost_in = list(dict.fromkeys(group.labels[0] for group in groups if any(map(_has_lost, group.outcomes))))
+    if lost_in:  # a loss belongs to the heading
+        headline[-1].append(f"Acknowledged records were lost in {listed(lost_in)}.")
+        heading[0] += f" {headline[-1][-1]}"
+    elif is_complete and all(outcome.is_read_back and outcome.verdict != CRASHED for outcome in outcomes):
+        headline[-1].append("No acknowledged record was lost.")
+        heading.append(headline[-1][-1])
+    if not is_complete and verdict is FAIL:
+        heading[0] = f"After {len(outcomes):,} of {expected:,} runs: {heading[0]}"
+    loss_note = _loss_note(outcomes) if verdict is PASS else ""
+    return Findings(
+        verdict=verdict,
+        reason=reason + loss_note,
+        headline=headline,
+        heading=heading,
+        reason_below_heading=_count_of_runs(verdict, outcomes, loss_note),
+        notes=list(filter(None, _notes(rows))),
+    )
+
+
+def _by_values(rows: Rows, groups: Sequence[RowGroup]) -> dict[str, list[RowGroup]]:
+    by_values: dict[str, list[RowGroup]] = {}
+    for group in groups:
+        settings = (f"{name}={value}" for name, value in zip(rows.headings[1:], group.labels[1:], strict=True))
+        by_values.setdefault(shown(", ".join(settings)), []).append(group)
+    return by_values
+
+
+def _passing_values(by_values: dict[str, list[RowGroup]]) -> str:
+    passing = [values for values, own in by_values.items() if all(group.verdict is PASS for group in own)]
+    total = count(len(by_values), "combination")
+    if len(passing) == len(by_values):
+        return f"{len(passing)} of {total} passed under every failure."
+    rest = f"{len(by_values) - len(passing)} of {total} did not pass under every failure."
+    return f"{rest} {some_of(passing)} did." if passing else rest
+
+
+def _finding(groups: Sequence[RowGroup]) -> str:
+    of_kinds = [group.verdict for group in groups if group.combinations[0].kind]
+    of_own = [group.verdict for group in groups if not group.combinations[0].kind]
+    verdict = worst([*of_kinds, *of_own])
+    parts = [(of_kinds, f"{count(len(of_kinds), 'kind')} of failure"), (of_own, count(len(of_own), "own variant"))]
+    if verdict is PASS:
+        return f"{_passed_checks(groups)} under {' and '.join(total for own, total in parts if own)}."
+    subject = " and ".join(f"{own.count(verdict)} of {total}" for own, total in parts if verdict in own)
+    return f"{subject} {'broke a check' if verdict is FAIL else 'could not be decided'}."
+
+
+def _passed_checks(groups: Sequence[RowGroup]) -> str:
+    """A run also passes with a check that fails as expected, or that its backend cannot observe."""
+    outcomes = [outcome for group in groups for outcome in group.outcomes]
+    holds = "observable check holds" if any(each.has_unobservable_check for each in outcomes) else "check holds"
+    if not (names := failed_checks(outcome.findings for outcome in outcomes)):
+        return f"Every {holds}"
+    rows = [group.labels[0] for group in groups if any(outcome.fails_on_purpose for outcome in group.outcomes)]
+    return f"{noun_for(len(names), 'Check')} {listed(names)} failed as expected in {some_of(rows)}. Every other {holds}"
+
+
+def _has_lost(outcome: Outcome) -> bool:
+    return outcome.figures.amount(LOST) > 0 or outcome.has_lost_in_overtime
+
+
+def _loss_note(outcomes: Sequence[Outcome]) -> str:
+    with_loss = sum(outcome.has_unchecked_loss for outcome in outcomes)
+    return f" {count(with_loss, 'run')} lost or skipped records, which no check forbids." if with_loss else ""
+
+
+def _count_of_runs(verdict: VerdictWords, outcomes: Sequence[Outcome], loss_note: str) -> str:
+    if verdict is PASS:
+        return f"{count(len(outcomes), 'run')} passed.{loss_note}"
+    violated = (check for outcome in outcomes for check in outcome.unexpected_checks if check.outcome == "violated")
+    names = list(dict.fromkeys(check.id for check in violated))
+    return f"{noun_for(len(names), 'check')} {listed(names)} failed." if names else ""
+
+
+def _notes(rows: Rows) -> Iterator[str]:
+    study, outcomes = rows.study, rows.outcomes
+    passed = (outcome for outcome in outcomes if outcome.verdict == PASS.run and outcome.lost_coordinator)
+    if (example := next(passed, None)) is not None:
+        yield f"{example.combination.name} breaks no check, but {example.lost_coordinator}."
+    kinds_by_reason: dict[str, list[str]] = {}
+    for kind, reason in study.left_out.items():
+        kinds_by_reason.setdefault(reason, []).append(kind)
+    if left_out := "; ".join(f"{', '.join(kinds)} ({reason})" for reason, kinds in kinds_by_reason.items()):
+        yield f"Left out: {left_out}."
+    ran = [combination for group in rows.groups if group.outcomes for combination in group.combinations]
+    yield " ".join(dict.fromkeys(note for case in ran for note in study.assumptions.get(case.name, ())))
+    if not all(case.checks_waits for case in ran):
+        yield "In the cases named -lagging, followers lag before the crash, and waits are not judged."
+    if not any(outcome.limits_outages for outcome in outcomes):
+        yield "No check limits a wait. Add one, such as finally: delay(CLIENT) < 15s."
+    yield f"Each row is the worst of its targets and of {count(len(study.seeds), 'seed')}."
