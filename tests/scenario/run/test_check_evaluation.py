@@ -16,8 +16,8 @@ from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outcomes.evidence import Evidence
 from fencepost.analysis.report import (
+    CheckOutcome,
     CheckResult,
-    Outcome,
     RunResult,
     ViolationLocation,
     build_story,
@@ -297,7 +297,7 @@ def test_violation_reports_its_time_and_location() -> None:
     assert [sighting.at_s for sighting in led.sightings] == [2.0]
 
 
-def check_result(outcome: Outcome, expected: str) -> CheckResult:
+def check_result(outcome: CheckOutcome, expected: str) -> CheckResult:
     return CheckResult("it", "always", "so", outcome, expected)
 
 
@@ -310,7 +310,9 @@ def check_result(outcome: Outcome, expected: str) -> CheckResult:
         ([("unknown", "holds"), ("violated", "holds")], "different"),
     ],
 )
-def test_verdict_combines_check_outcomes_and_expectations(outcomes: list[tuple[Outcome, str]], verdict: str) -> None:
+def test_verdict_combines_check_outcomes_and_expectations(
+    outcomes: list[tuple[CheckOutcome, str]], verdict: str
+) -> None:
     assert verdict_of(tuple(check_result(*pair) for pair in outcomes)) == verdict
 
 
