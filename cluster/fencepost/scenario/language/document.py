@@ -19,6 +19,7 @@ from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.default_ids import default_id, with_default_ids
+from fencepost.scenario.language.keys.config_from import CLIENT_FILES
 
 Document = dict[str, Any]
 
@@ -242,8 +243,18 @@ def _merged(document: Any, patch: Any) -> Any:
     return result
 
 
+def patch_between(before: Any, after: Any) -> Any:
+    """Return the merge patch that turns one value into another."""
+    if not isinstance(before, dict) or not isinstance(after, dict):
+        return after
+    removed = dict.fromkeys(key for key in before if key not in after)
+    return removed | {key: patch_between(before.get(key), after[key]) for key in after if before.get(key) != after[key]}
+
+
 def told_patch(patch: Any, path: str = "") -> Iterator[str]:
     """List the changes of a patch in the syntax of `--set`. Replaced lists of steps or checks are summarized."""
+    if path == CLIENT_FILES:  # the clients' own keys show what their files changed
+        return
     if isinstance(patch, dict) and patch:
         for key, value in patch.items():
             yield from told_patch(value, f"{path}/{key}" if path else str(key))

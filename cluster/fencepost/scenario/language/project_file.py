@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.document import Document, patched, read_document
+from fencepost.scenario.language.document import Document, patch_between, patched, read_document
 from fencepost.scenario.language.keys.cluster import FROM
+from fencepost.scenario.language.keys.config_from import CONFIG_FROM
 from fencepost.scenario.language.topic_paths import with_absolute_paths
 from fencepost.scenario.language.validation_errors import line_of
 
@@ -28,7 +28,7 @@ def read_scenario(path: Path) -> Document:
 
 
 def located(document: Document, folder: Path, readers: tuple[Path, ...] = ()) -> Document:
-    """Resolve a scenario's paths against a folder, and merge its project file in. Raises ScenarioError.
+    """Resolve a scenario's paths against a folder, and merge its project and client files in. Raises ScenarioError.
 
     `readers` are the project files that led to this one. A malformed part is left for validation to report.
     """
@@ -36,6 +36,10 @@ def located(document: Document, folder: Path, readers: tuple[Path, ...] = ()) ->
     own = document.get("cluster", {})
     if "lesson" in document or not isinstance(own, dict):  # a lesson must work where its author's files are missing
         return document
+    if _names_client_files(document):
+        from fencepost.scenario.language.client_files.config_from import with_client_files  # noqa: PLC0415 (slow)
+
+        document = with_client_files(document, folder)
     if FROM in own:
         document = document | {"cluster": _merged(own, folder, readers)}
     if not isinstance(document.get("variants"), dict):
@@ -48,9 +52,13 @@ def located(document: Document, folder: Path, readers: tuple[Path, ...] = ()) ->
                     wanted = patched(_merged(own | {FROM: file}, folder, readers), changes)
                 except ScenarioError as error:
                     raise ScenarioError([f"variant {name}: {problem}" for problem in error.problems]) from None
-                patch = variant["patch"] | {"cluster": _difference(document.get("cluster", {}), wanted)}
+                patch = variant["patch"] | {"cluster": patch_between(document.get("cluster", {}), wanted)}
                 variants[name] = variant | {"patch": patch}
     return document | {"variants": variants}
+
+
+def _names_client_files(part: object) -> bool:
+    return isinstance(part, dict) and (CONFIG_FROM in part or any(map(_names_client_files, part.values())))
 
 
 def read_project(
@@ -97,11 +105,3 @@ def _merged(own: Document, folder: Path, readers: tuple[Path, ...]) -> Document:
 def _in_file(path: Path, text: str, problem: str) -> str:
     line = line_of(text, problem)
     return f"{path}: {problem}" if line is None else f"{path}:{line}: {problem}"
-
-
-def _difference(before: Any, after: Any) -> Any:
-    """Return the merge patch that turns one value into another."""
-    if not isinstance(before, dict) or not isinstance(after, dict):
-        return after
-    removed = dict.fromkeys(key for key in before if key not in after)
-    return removed | {key: _difference(before.get(key), after[key]) for key in after if before.get(key) != after[key]}

@@ -15,8 +15,6 @@ from fencepost.scenario.language.keys.config_from import Place, Side
 NO_SETTING = "no setting of a Kafka client"
 
 _KEY = re.compile(r"[A-Za-z][\w.-]{0,79}")
-_DOTTED_NAME = re.compile(r"[a-z][a-z0-9_-]*(?:\.[a-z0-9_-]+)+")
-_OF_THE_APPLICATION = re.compile(r"topic|^(?:app|application|go|dotnet)\.")
 _UNKNOWN_GROUP = "app"
 
 Conversion = Callable[[str], str | None]
@@ -45,7 +43,7 @@ class EntryReader:
             self.add_unused(NO_SETTING, "an entry without a name or a value")
         elif (meant := names.near_miss(name)) is not None:
             self.add_unknown(meant, name, f"is not the library's name for {meant}")
-        elif _DOTTED_NAME.fullmatch(name) and not is_nested and not _OF_THE_APPLICATION.search(name):
+        elif not is_nested and names.may_be_setting(name, value or ""):
             self.add_unknown(name, name, "is not a config of the built-in clients")
         else:
             self.add_unused(NO_SETTING, name)

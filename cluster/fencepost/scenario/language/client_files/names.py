@@ -34,6 +34,10 @@ SETTINGS = frozenset(
 _BY_LETTERS = {re.sub(r"[\W_]", "", name): name for name in sorted(SETTINGS)}
 _NAMES_CLASS = re.compile(r"(?:\.class(?:es)?|^metric\.reporters|^config\.providers|^plugin\.library\.paths)$")
 _NEAR_MISS_RATIO = 0.88
+_DOTTED_NAME = re.compile(r"[a-z][a-z0-9_-]*(?:\.[a-z0-9_-]+)+")
+_OF_THE_APPLICATION = re.compile(r"topic|^(?:app|application|go|dotnet)\.|\.port$")
+_NUMBER_OR_BOOLEAN = re.compile(r"-?[0-9.]+|true|false|\$\{.*", re.IGNORECASE)
+_FIRST_WORDS = {name.partition(".")[0] for name in SETTINGS} | {"processing"}  # of Kafka Streams' guarantee
 
 _JAVA_PRODUCER = {*JAVA_PRODUCER, "partitioner.ignore.keys", "partitioner.availability.timeout.ms"}
 _JAVA_PRODUCER |= {"metadata.max.idle.ms", "transaction.two.phase.commit.enable", "partitioner.class"}
@@ -64,6 +68,13 @@ def near_miss(name: str) -> str | None:
     """Return the setting that a name seems to mean, such as `linger.ms` for `linger_ms`."""
     matches = get_close_matches(letters(name), _BY_LETTERS, n=1, cutoff=_NEAR_MISS_RATIO)
     return _BY_LETTERS[matches[0]] if matches else None
+
+
+def may_be_setting(name: str, value: str) -> bool:
+    """Whether an unknown entry looks like a config of Kafka's. An application's own, such as `db.url`, does not."""
+    if not _DOTTED_NAME.fullmatch(name) or _OF_THE_APPLICATION.search(name):
+        return False
+    return name.partition(".")[0] in _FIRST_WORDS or _NUMBER_OR_BOOLEAN.fullmatch(value) is not None
 
 
 def only_side(name: str, library: str) -> Side | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 
 from fencepost.lab.errors import USAGE, LabError
@@ -58,7 +58,14 @@ def read_client(sources: Sequence[Source], sides: Collection[Side]) -> Reading:
             readings.append(read_spring([source.file for source in own], chosen, sides))
         else:
             readings += [_read_section(source, sides) for source in group]
-    return _merged(readings, sources)
+    reading = _merged(readings, sources)
+    if len(sources) == 1 and len(sides) > 1 and len({side for side, _ in reading.homes}) == 1:
+        # A copier's only file may be named after one side, and still have the settings that only the other has.
+        reading.settings = [
+            replace(each, side=None) if names.only_side(each.name, reading.library or "java") else each
+            for each in reading.settings
+        ]
+    return reading
 
 
 def _read_section(source: Source, sides: Collection[Side]) -> Reading:

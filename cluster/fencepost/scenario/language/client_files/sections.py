@@ -108,7 +108,8 @@ class Sections:
         else:
             has_settings = () in self.of_clients
         if not has_settings:
-            raise self._choose(f"{self.file.name}{f'#{selector}' if selector else ''} has no Kafka client setting.")
+            whole = f"The top level of {self.file.name}" if self.of_clients else self.file.name
+            raise self._choose(f"{f'{self.file.name}#{selector}' if selector else whole} has no Kafka client setting.")
         if selector is None and self._unread(section):
             raise self._choose(f"{self.file.name} has client settings in several sections.")
         return section

@@ -76,12 +76,34 @@ def read_spring(files: Sequence[ParsedFile], chosen: Sequence[str], sides: Colle
         _require_no_choice(documents, sides)
     active = with_included(chosen or [NO_PROFILE], documents)
     reading = _read([document for document in documents if document.applies_to(active)], files[-1])
+    if not chosen and _activates_other_files(documents):
+        reading.unused.append((None, "list the profile's file in config-from", "spring.profiles.active"))
+    for document in documents:
+        _require_one_spelling(document)
     for file in files:
         sections = Sections(file)
         for section in sections.of_clients:
             if relaxed(section[:2]) != ROOT and sections.has_needed_settings(section):
                 reading.unused.append((None, f"it is outside {ROOT}", f"{file.name}#{sections.title(section)}"))
     return reading
+
+
+def _activates_other_files(documents: Sequence[ProfileDocument]) -> bool:
+    """Whether the only file names an active profile, whose settings would then be in a file of their own."""
+    entries = (entry for document in documents for entry in document.entries)
+    has_active = any(relaxed(entry.parts[:3]) == "spring.profiles.active" for entry in entries)
+    return has_active and len(documents) == 1
+
+
+def _require_one_spelling(document: ProfileDocument) -> None:
+    """Which of `batch-size` and `batchSize` Spring prefers depends on their spellings and their order."""
+    first: dict[str, Entry] = {}
+    for entry in document.entries:
+        earlier = first.setdefault(relaxed(entry.parts), entry)
+        is_conflict = earlier.path != entry.path and earlier.value != entry.value
+        if is_conflict and relaxed(entry.parts[:2]) == ROOT and not names.is_not_needed(".".join(entry.parts[2:])):
+            cause = f"{document.file.name} gives {'.'.join(entry.parts)} two values, under different spellings."
+            raise LabError(cause, "Remove one.", USAGE)
 
 
 def _require_no_choice(documents: Sequence[ProfileDocument], sides: Collection[Side]) -> None:

@@ -18,6 +18,7 @@ from fencepost.client.producer.murmur2 import key_hash
 from fencepost.lab.quantities import parse_rate_per_second
 from fencepost.lab.strict_models import ConfigText, Strict
 from fencepost.scenario.language.keys.cluster import KafkaVersion
+from fencepost.scenario.language.keys.config_from import ConfigFrom
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, OffsetUs, RecordSize, Share
 from fencepost.scenario.language.keys.librdkafka_configs import Settings
 
@@ -117,6 +118,9 @@ class Client(Strict):
     joins_later: Flag = Field(default=False, description="Wait for a `start` step.")
     partition: int | None = Field(default=None, ge=0)
     config: dict[str, ConfigText] = Field(default_factory=dict)
+    config_from: ConfigFrom = Field(
+        default=None, description="The application's own file, FILE#Section, or a list in which later files win."
+    )
 
     rate: Annotated[float, BeforeValidator(_rate, json_schema_input_type=str)] = 50.0
     acks: Acks = "all"

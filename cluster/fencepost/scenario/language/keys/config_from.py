@@ -5,7 +5,6 @@ The values themselves are merged into the client's own keys, so a saved run need
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
 from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field
@@ -62,15 +61,6 @@ class ClientFiles(Strict):
         """Return where a setting's value came from, or None if that value is the scenario's or a default."""
         matches = (each for each in self.origins if each.setting == setting and not each.problem)
         return next((each for each in matches if each.value == str(value)), None)
-
-    def warnings(self, client: str, values: Mapping[str, object]) -> Iterator[str]:
-        """Yield what a result must say about the files. `values` are the client's settings."""
-        for setting, value in values.items():
-            if (origin := self.origin(setting, value)) is not None and origin.variables:
-                variables = " and ".join(f"${{{name}}}" for name in origin.variables)
-                yield f"{client} has {setting}={value}, from the default of {variables} in {origin.place.file}"
-        for text in self.not_used:
-            yield f"{client} does not use {text}"
 
 
 def _reject_unread(_: object) -> None:

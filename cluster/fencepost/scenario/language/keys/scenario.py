@@ -17,6 +17,7 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.client_configs import CLIENT_CONFIGS, role_problem
 from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
 from fencepost.scenario.language.keys.cluster import Broker, ClusterSection, Topic
+from fencepost.scenario.language.keys.config_from import ClientFiles
 from fencepost.scenario.language.keys.failures import FailuresKey, StandardKind
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Identifier, VerdictWord
 from fencepost.scenario.language.keys.imported import Imported
@@ -155,6 +156,9 @@ class Scenario(Strict):
     measure: Measure | None = None
     cluster: ClusterSection = Field(default_factory=ClusterSection)
     all_clients: dict[str, AnyClient] = Field(default_factory=dict, alias="clients")
+    client_files: dict[str, Annotated[ClientFiles, BuiltOnUse(ClientFiles)]] = Field(
+        default_factory=dict, description="Written by Fencepost: where the settings of `config-from` came from."
+    )
     steps: list[Annotated[FullStep, BuiltOnUse(FullStep)]] = Field(default_factory=list)
     failures: FailuresKey | None = Field(
         default=None,

@@ -21,6 +21,7 @@ from fencepost.lab.security.credentials import ADMIN, SECURITY
 from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.spec import BrokerSpec, ClusterSpec, RackLatency, TopicSpec, numbered_cluster
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.client_files.precedence import check_settled, without_replaced
 from fencepost.scenario.language.conditions.expressions import Vocabulary
 from fencepost.scenario.language.default_ids import with_default_ids
 from fencepost.scenario.language.document import Document, patched
@@ -92,6 +93,8 @@ def _made_plan(document: Document, base: Scenario, variant: str | None, override
     verdicts = {} if variant is None else base.variants[variant].verdicts
     document, paths = with_settings(document, overrides)
     scenario = check_schema(document)
+    if (merged := without_replaced(document, scenario)) is not document:
+        document, scenario = merged, check_schema(merged)
     stated, failures = document, scenario.failures
     warnings: tuple[str, ...] = ()
     if failures is not None:
@@ -368,7 +371,7 @@ class _Planner:
         for name, topic in scenario.cluster.topics.items():
             self._check_configs(f"cluster/topics/{name}/config", topic.config, TOPIC_DEFINITIONS)
         for name, client in scenario.clients.items():
-            self._try(f"clients/{name}", self._check_client, client)
+            self._try(f"clients/{name}", self._check_client_with_files, name, client)
             if client.has_max_rate and not self.problems:  # its configs must be valid
                 self._try(f"clients/{name}", check_max_rate, client, scenario.cluster, self.spec)
         if scenario.measure is not None:
@@ -413,6 +416,17 @@ class _Planner:
                 check_config(table, name, value, self.spec.config_release)
             except KafkaError as error:
                 self.problems.append(f"{where}: {error.message}")
+
+    def _check_client_with_files(self, name: str, client: Client) -> None:
+        files = self.scenario.client_files.get(name)
+        if files is None:
+            self._check_client(client)
+            return
+        check_settled(files, self.document["clients"][name], client.library)
+        try:
+            self._check_client(client)
+        except ValueError as error:
+            raise ValueError(f"{error} (with the settings of {', '.join(files.files)})") from None
 
     def _check_client(self, client: Client) -> None:
         for name, value in client.config.items():

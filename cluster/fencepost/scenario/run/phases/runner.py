@@ -32,6 +32,7 @@ from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.targets.interface import Attached
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.lab.targets.trace_recording import TraceRecording
+from fencepost.scenario.language.client_files.precedence import file_warnings
 from fencepost.scenario.language.keys.client_configs import ignored_client_configs
 from fencepost.scenario.language.keys.scenario import Measure
 from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, PlannedStep
@@ -517,6 +518,7 @@ class _Runner:
     def _ignored_keys(self) -> list[str]:
         is_simulated = self._target.kind == "sim"
         configs = list(ignored_client_configs(self._plan.clients, is_simulated=is_simulated))
+        configs += file_warnings(self._plan.document, self._plan.scenario)
         if is_simulated:
             return configs
         return [f"{key} is ignored: only the simulator has it" for key in self._plan.simulator_keys] + configs

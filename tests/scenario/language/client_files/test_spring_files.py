@@ -1,0 +1,107 @@
+"""`spring.kafka` is read as Spring Boot binds it, and as the listener container then changes it."""
+
+import pytest
+
+from fencepost.scenario import ScenarioError
+
+DEFAULTS = {"enable.auto.commit": "false", "isolation.level": "read_uncommitted"}
+PROFILES = """
+spring.kafka.producer.retries: 1
+spring.profiles.group.live: [prod, eu]
+---
+spring: {config.activate.on-profile: prod, kafka.producer.retries: 2}
+---
+spring: {config.activate.on-profile: "prod & eu", kafka.producer.retries: 3}
+---
+spring: {profiles: "old, older", kafka.producer.retries: 4}
+---
+spring: {config.activate.on-profile: "!prod", kafka.producer.batch-size: 5}
+"""
+
+
+def properties(*lines):
+    return {"application.properties": "\n".join(f"spring.kafka.{line}" for line in lines)}
+
+
+@pytest.mark.parametrize(
+    ("line", "name", "value"),
+    [
+        ("producer.batch-size=32KB", "batch.size", "32768"),
+        ("producer.bufferMemory=1 MB", "buffer.memory", "1048576"),
+        ("producer.properties[linger.ms]=7", "linger.ms", "7"),
+        ("properties.request.timeout.ms=${T:4000}", "request.timeout.ms", "4000"),
+        ("consumer.fetch_max_wait=250", "fetch.max.wait.ms", "250"),
+        ("consumer.heartbeat-interval=2S", "heartbeat.interval.ms", "2000"),
+        ("consumer.max-poll-interval=pt1m0.5s", "max.poll.interval.ms", "60500"),
+        ("consumer.fetch-min-size=1KB", "fetch.min.bytes", "1024"),
+        ("consumer.enable-auto-commit=on", "enable.auto.commit", "true"),
+        ("consumer.isolation-level=read-committed", "isolation.level", "read_committed"),
+    ],
+)
+def test_property_is_converted_to_the_unit_of_the_client(app, line, name, value):
+    assert app("copier", properties(line)).config == DEFAULTS | {name: value}
+
+
+def test_listener_commits_after_the_work_unless_the_file_says_otherwise(app):
+    client = app("consumer", properties("bootstrap-servers=${BROKERS}")).client
+    assert (client.library, client.commits_automatically, client.commit) == ("java", False, "after")
+    assert app("consumer", properties("properties.enable.auto.commit=true")).client.commits_automatically
+
+
+def test_properties_of_a_side_win_over_typed_ones_which_win_over_common_ones(app):
+    own, typed, common = "producer.properties.retries=3", "producer.retries=2", "properties.retries=1"
+    assert app("producer", properties(own, typed, common)).config == {"retries": "3"}
+    assert app("producer", properties(typed, common)).config == {"retries": "2"}
+    assert app("producer", properties("producer.retries=", common)).config == {"retries": "1"}
+    assert app("consumer", properties("properties.isolation.level=read_committed")).config == DEFAULTS
+
+
+def test_files_are_merged_before_their_placeholders_are_resolved(app):
+    base = "app: {lingerMs: 1}\nversion: @version@\nspring.kafka.producer.properties:\n  linger.ms: ${app.linger-ms:9}"
+    later = "app.linger-ms=2\nspring.kafka.properties.linger.ms=3"
+    planned = app("producer", {"application.yml": base, "application-prod.properties": later})
+    assert (planned.config, planned.warnings) == ({"linger.ms": "2"}, "")
+
+
+def test_what_spring_ignores_or_the_client_lacks_is_listed(app):
+    lines = ("consumer.session-timeout-ms=9", "listener.concurrency=3", "listener.ack-mode=MANUAL", "producer.acks=0")
+    planned = app("consumer", properties(*lines, "consumer.properties.spring.json.trusted.packages=hunter2"))
+    assert planned.config == DEFAULTS
+    for listed in ("consumer.session-timeout-ms (Spring Boot does not", "instances", "commit: before", "acks (for a"):
+        assert listed in planned.warnings
+
+
+@pytest.mark.parametrize(
+    ("profile", "expected"),
+    [
+        ("default", {"retries": "1", "batch.size": "5"}),
+        ("prod", {"retries": "2"}),
+        ("prod,eu", {"retries": "3"}),
+        ("live", {"retries": "3"}),
+        ("older", {"retries": "4", "batch.size": "5"}),
+    ],
+)
+def test_chosen_profile_selects_the_documents(app, profile, expected):
+    assert app("producer", {f"application.yml#{profile}": PROFILES}).config == expected
+
+
+def test_profile_must_be_chosen_only_if_it_changes_this_client(app):
+    with pytest.raises(ScenarioError, match=r"application\.yml#prod.*application\.yml#default for none"):
+        app("producer", {"application.yml": PROFILES})
+    assert app("consumer", {"application.yml": PROFILES}).config == DEFAULTS
+
+
+@pytest.mark.parametrize(
+    ("files", "problem"),
+    [
+        ({"application.yml#prd": PROFILES}, "no profile prd"),
+        (properties("producer.batch-size=1", "producer.batchSize=2"), "under different spellings"),
+        (properties("producer.batch-size=32kb"), "is not a size"),
+        (properties("producer.retries=${spring.kafka.producer.retries}"), "refer to each other"),
+        (properties("producer.transaction-id-prefix=tx-"), "turns on transactions"),
+        (properties("producer.acks=1") | {"appsettings.json": '{"Acks": 1}'}, "both Spring and .NET"),
+    ],
+)
+def test_invalid_file_names_the_cause(app, files, problem):
+    with pytest.raises(ScenarioError, match=problem):
+        app("producer", files)
