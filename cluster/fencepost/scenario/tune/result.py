@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 from fencepost.analysis.report.result import Margin
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
+from fencepost.scenario.language.client_files.advice import FileEdit, edits_for
 from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
@@ -118,6 +119,8 @@ class TuneResult:
     settings: tuple[str, ...]
     """Each as `--set` takes it. A confirmed answer without any means that everything already holds."""
     changes: tuple[TunedSetting, ...]
+    edits: tuple[FileEdit, ...]
+    """What to write in the clients' own files for a confirmed answer."""
     companions: tuple[Companions, ...]
     checks: tuple[TunedCheck, ...]
     conflict: TunedConflict | None
@@ -199,6 +202,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         answer=finding.kind,
         settings=settings,
         changes=tuple(_change(setting, finding, trials) for setting in configuration),
+        edits=edits_for(problem.plans[0], settings) if finding.kind == "confirmed" else (),
         companions=tuple(dict.fromkeys(_companions(finding))),
         checks=tuple(checks.values()),
         conflict=finding.conflict and _conflict(finding.conflict, configuration, trials),

@@ -16,6 +16,7 @@ from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, T
 from fencepost.scenario.why.setting_table import BROKER_SESSION
 
 _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too high breaks")
+_EDIT_HEADINGS = ("file", "section", "write", "note")
 _CHECK_HEADINGS = ("variant", "check", "limit", "was", "now")
 _LISTED_VARIANTS_MAX = 4
 _ANCHORS = {
@@ -120,12 +121,18 @@ def notes(result: TuneResult) -> Iterator[str]:
 
 
 def tables(result: TuneResult) -> list[SummaryTable]:
-    """Return the table of settings, if there is a recommendation, and that of checks."""
+    """Return the tables of edits and settings, if there is a recommendation, and that of checks."""
     changes = result.changes if result.answer == "confirmed" else ()
     settings = SummaryTable(_SETTING_HEADINGS, [SummaryRow(_setting_cells(change)) for change in changes])
     has_many_variants = bool(result.failures) or result.variants > _LISTED_VARIANTS_MAX
     checks = _worst_checks(result) if has_many_variants else _all_checks(result)
-    return [table for table in (settings, checks) if table.rows]
+    return [table for table in (_edits(result), settings, checks) if table.rows]
+
+
+def _edits(result: TuneResult) -> SummaryTable:
+    columns = len(_EDIT_HEADINGS) - (not any(edit.remark for edit in result.edits))
+    cells = ((edit.file, edit.section or "top level", edit.line, edit.remark) for edit in result.edits)
+    return SummaryTable(_EDIT_HEADINGS[:columns], [SummaryRow(each[:columns]) for each in cells], label_count=columns)
 
 
 def _all_checks(result: TuneResult) -> SummaryTable:
