@@ -101,6 +101,7 @@ def test_setting_that_cannot_be_applied_is_an_error(app, monkeypatch, text, prob
         ("a.json", '{"acks": 1, "acks": 0}', "'acks' twice"),
         ("a.yml", "k:\n  acks: 1\n  acks: 0", "'acks' twice"),
         ("a.yml", "acks: 1\npassword: [hunter2", "is not valid YAML"),
+        ("a.yml", "kafka:\n\tacks: 1", "line 2, is not valid YAML. Indent with spaces"),
         ("a.yml", "a: &a [*a]", "nested too deeply"),
         ("a.ini", "[producer]\nacks=1\nhunter2", "line 3, is not valid INI"),
         pytest.param("a.json", " " * 300_000, "larger than 256 KiB", id="large"),

@@ -111,7 +111,7 @@ def _merged_client(keys: Document, folder: Path, library: str) -> tuple[Document
 
 
 def _file_names(given: object) -> list[str]:
-    files = given if isinstance(given, list) else [given]
+    files: list[Any] = given if isinstance(given, list) else [given]
     are_names = all(isinstance(name, str) and split_name(name)[0].strip() and "\0" not in name for name in files)
     if not are_names or not 0 < len(files) <= _FILES_MAX:
         raise LabError("It names no file.", f'Write a file, "FILE#Section", or a list of up to {_FILES_MAX}.')

@@ -116,7 +116,7 @@ class Sections:
 
     def _choose(self, cause: str) -> LabError:
         if not self.of_clients:
-            return LabError(cause, "No section of it has one. Name the file that configures the client.", USAGE)
+            return LabError(cause, "Name a file that has the library's own names, such as bootstrap.servers.", USAGE)
         choices = [f"{self.file.name}#{self.title(section)}" for section in self.of_clients]
         return LabError(cause, f"Name a section that has some: {first_few_text(choices, _LISTED_MAX)}.", USAGE)
 

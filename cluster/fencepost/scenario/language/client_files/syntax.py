@@ -31,6 +31,8 @@ _DOCUMENT_SEPARATOR = re.compile(r"^[#!]---[ \t]*$", re.MULTILINE)
 _BUILD_VARIABLE = re.compile(r"(?<=[:-] )@([\w.-]+)@")
 """Maven replaces these before Spring reads the file. YAML does not allow a value to begin with one."""
 
+_FIX_SYNTAX = "Fix the syntax. If it is a template, render it first."
+
 COMMON_HEADINGS = ("default", "common")
 
 
@@ -100,9 +102,9 @@ def _syntax_of(text: str, name: str) -> Syntax:
     return "yaml" if suffix != ".properties" and _NESTED_YAML.search(text) else "properties"
 
 
-def _invalid(name: str, syntax: str, line: int | None) -> FileSyntaxError:
+def _invalid(name: str, syntax: str, line: int | None, remedy: str = _FIX_SYNTAX) -> FileSyntaxError:
     where = name if line is None else f"{name}, line {line},"
-    return FileSyntaxError(f"{where} is not valid {syntax}.", "Fix it. If it is a template, render it first.", USAGE)
+    return FileSyntaxError(f"{where} is not valid {syntax}.", remedy, USAGE)
 
 
 def _properties(text: str, name: str) -> Iterator[list[Entry]]:
@@ -168,18 +170,21 @@ class _Loader(yaml.SafeLoader):
                 self._check_keys(value)
 
 
-_Loader.add_multi_constructor("!", lambda loader, tag, node: f"${{{tag}}}")  # type: ignore[no-untyped-call]
+_Loader.add_multi_constructor("!", lambda loader, tag, node: f"${{{tag}}}")
 
 
 def _yaml(text: str, name: str) -> Iterator[Iterator[Entry]]:
     try:
         loader = _Loader(_BUILD_VARIABLE.sub(r"${\1}", re.sub(r"[ \t]+$", "", text, flags=re.MULTILINE)))
         loader.name = name
-        while loader.check_data():
+        while loader.check_data():  # type: ignore[no-untyped-call]
             yield _flattened(loader.get_data())
     except (yaml.YAMLError, ValueError, LookupError, AttributeError) as error:  # the last three are from `!!int x`
         mark = getattr(error, "problem_mark", None)
-        raise _invalid(name, "YAML", None if mark is None else mark.line + 1) from None
+        line = None if mark is None else mark.line + 1
+        if re.search(r"^ *\t", text, re.MULTILINE):
+            raise _invalid(name, "YAML", line, "Indent with spaces, and not with tabs.") from None
+        raise _invalid(name, "YAML", line) from None
 
 
 def _require_distinct(keys: list[str], name: str) -> None:
