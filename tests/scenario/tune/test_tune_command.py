@@ -209,6 +209,16 @@ def test_simulated_answer_is_the_same_in_json_the_summary_and_python(command, tm
 
 
 @pytest.mark.thorough
+def test_answer_names_the_key_in_the_file_of_the_client_and_edits_nothing(command, tmp_path):
+    settings = '{"Kafka": {"LingerMs": 900}}'
+    (tmp_path / "appsettings.json").write_text(settings)
+    done = command(LINGER.replace("config: {linger.ms: 900}", 'config-from: "appsettings.json#Kafka"'), "--seeds=2")
+    value = re.match(r"Set linger\.ms=(\d+)", done.stdout)[1]
+    assert f'appsettings.json  Kafka    "LingerMs": {value}\n' in done.stdout
+    assert (tmp_path / "appsettings.json").read_text() == settings
+
+
+@pytest.mark.thorough
 def test_scenario_that_holds_gets_its_margins(command):
     done = command(LINGER, "--seeds=2", "--set=linger.ms=100")
     assert done.exit_code == 0 and done.stdout.startswith("Every check already holds, on 2 of 2 seeds.")
