@@ -35,10 +35,13 @@ LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]+")
 METADATA_TOPIC = "__cluster_metadata"
 """The name of the controllers' metadata log. No topic may use it."""
 
+OFFSETS_TOPIC = "__consumer_offsets"
+"""The group coordinators' log."""
+
 TRANSACTION_TOPIC = "__transaction_state"
 """The transaction coordinators' log."""
 
-INTERNAL_TOPICS = ("__consumer_offsets", TRANSACTION_TOPIC, "__share_group_state")
+INTERNAL_TOPICS = (OFFSETS_TOPIC, TRANSACTION_TOPIC, "__share_group_state")
 """The coordinators' logs, which are Kafka's only internal topics (`Topic.isInternal`)."""
 
 

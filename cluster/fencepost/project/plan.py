@@ -11,7 +11,7 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import SCHEMAS_FILE, name_flag, naming_cluster
 from fencepost.lab.spec import TopicSpec
 from fencepost.project.brokers import ConfigPlan, brokers_to_add, node_differences, plan_configs
-from fencepost.project.ownership import other_files, recorded_files, require_ownership
+from fencepost.project.ownership import other_files, recorded_files, require_harmless_configs, require_resettable
 from fencepost.project.reset import ResetPlan, plan_reset, require_no_members
 from fencepost.project.state import AppliedFile, CurrentState, DesiredState
 from fencepost.project.topics import TopicChange, TopicPlanner
@@ -45,7 +45,8 @@ class Plan:
 
 def plan_changes(state: CurrentState, desired: DesiredState) -> Plan:
     """Return the changes. Raises one LabError with every problem."""
-    require_ownership(state, desired)
+    if desired.resets:
+        require_resettable(state, desired)
     plan, problems = Plan(files=recorded_files(state, desired)), _Problems(state.name)
     with problems.collected():
         if desired.states_nodes:
@@ -54,7 +55,7 @@ def plan_changes(state: CurrentState, desired: DesiredState) -> Plan:
             command = f"fencepost down --purge{name_flag(state.name)}"
             remedy = f"Start a new one: choose another --name, or delete this one with `{command}`."
             raise LabError("A cluster of containers cannot grow.", remedy, USAGE)
-    # The topics' problems would only follow from these. The remedies remove brokers or data, so name whose they are.
+    # The topics' problems would only follow from these. Many remedies remove brokers or data, so name whose they are.
     problems.raise_any(*other_files(state, desired))
     if desired.resets:
         with problems.collected():
@@ -75,7 +76,8 @@ def plan_changes(state: CurrentState, desired: DesiredState) -> Plan:
         trial.check_partition_limit([change.topic for change in plan.topics])
     _plan_schemas(state, desired, plan, problems)
     _plan_records(state, desired, plan, trial.broker_defaults, problems)
-    problems.raise_any()
+    problems.raise_any(*other_files(state, desired))
+    require_harmless_configs(state, desired, [change.topic for change in plan.topics], trial.broker_defaults)
     return plan
 
 

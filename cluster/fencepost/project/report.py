@@ -91,7 +91,7 @@ def _notes(state: CurrentState, desired: DesiredState, plan: Plan) -> Iterator[s
     for name in plan.unwritten:
         if owners := other_owners(state, desired, name):
             advice = (
-                f"{owners[0]} also declares {name}, so the records may be another project's. "
+                f"{name} belongs to {owners[0]}, so the records may be another project's. "
                 "For a cluster of your own, add --name NAME and --port 0."
             )
         else:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class AppliedFile:
-    """The topics that a file has declared, and the others that the cluster had when it was first applied."""
+    """The topics that a file owns, and the others that the cluster had before its project's first file was applied."""
 
     topics: tuple[str, ...] = ()
     earlier_topics: tuple[str, ...] = ()
@@ -63,8 +63,8 @@ class DesiredState:
     """Whether to delete all records, topics and groups that are not stated."""
     adopts: bool = False
     """Whether `file` becomes the owner of all the cluster's data, in place of any other."""
-    deleting_configs: Sequence[str] = ()
-    """The broker configs whose new values may delete records."""
+    stored_configs: dict[str, str] | None = None
+    """The earlier broker configs that decide what is deleted, if they are known. A start has already replaced some."""
 
 
 @dataclass(frozen=True, slots=True)

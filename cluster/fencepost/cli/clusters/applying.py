@@ -16,7 +16,7 @@ from fencepost.cli.clusters.up_spec import (
     DELETING_CONFIGS,
     ChosenCluster,
     choose_cluster,
-    held_back_configs,
+    cleanup_configs,
     starting_spec,
 )
 from fencepost.lab.errors import USAGE, LabError
@@ -71,7 +71,7 @@ def desired_state(
         needs_restart=needs_restart,
         resets=bool(given.get("reset")),
         adopts=bool(given.get("adopt")),
-        deleting_configs=tuple(held_back_configs(chosen)),
+        stored_configs=None if chosen.earlier is None else cleanup_configs(chosen.earlier),
     )
 
 

@@ -40,6 +40,7 @@ from fencepost.lab.home import name_flag
 from fencepost.lab.security.credentials import security_protocol
 from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.targets.local.data_directory import holds_data, stored_topology
+from fencepost.project.deleting_configs import CLEANUP_POLICY, PREFIXES, RETENTION_LIMITS, is_lowered
 from fencepost.project.state import AppliedFile
 
 if TYPE_CHECKING:
@@ -50,15 +51,13 @@ if TYPE_CHECKING:
 _NODES = 3
 _REPLICATION_FACTOR = 3
 _SET_BY_SCENARIO = ("brokers", "controllers", "voters", "combined", "rack")
-_RETENTION_LIMITS = ("log.retention.ms", "log.retention.bytes")
-_CLEANUP_POLICY = "log.cleanup.policy"
-DELETING_CONFIGS = (*_RETENTION_LIMITS, _CLEANUP_POLICY)
+DELETING_CONFIGS = (*RETENTION_LIMITS, CLEANUP_POLICY)
 
 
 class ChosenCluster(NamedTuple):
     """The cluster that the `given` options state. `contents` has the topics of the `file` of `--from`.
 
-    `file` is a real path, or empty.
+    `file` is a real path, or empty. `earlier` are the last settings, even if `--reset-settings` leaves none `stored`.
     """
 
     spec: ClusterSpec
@@ -68,6 +67,7 @@ class ChosenCluster(NamedTuple):
     contents: Mapping[str, TopicFiles]
     stored: ClusterSettings | None
     topic_options: Sequence[StatedTopic]
+    earlier: ClusterSettings | None
 
 
 def cluster_of(context: typer.Context, data: Path) -> ChosenCluster:
@@ -81,7 +81,7 @@ def cluster_of(context: typer.Context, data: Path) -> ChosenCluster:
         stored = load_settings(data) or (migrate_settings(context, data) if topology else None)
     chosen = choose_cluster(given, topology, stored, say)
     if given.get("reset_settings"):
-        chosen = chosen._replace(settings=_with_unfinished_work(chosen.settings, data))
+        chosen = _with_earlier_state(chosen, data)
     if not holds_data(data):  # even a topic that a client creates during the start is then the file's
         applied = replace(chosen.settings.applied, files={chosen.file: AppliedFile()} if chosen.file else {})
         chosen = chosen._replace(settings=replace(chosen.settings, applied=applied))
@@ -140,7 +140,8 @@ def choose_cluster(
     if stored and not is_running:
         for notice in notices(stored, settings, overrides):
             notify(notice)
-    return ChosenCluster(spec, settings, given, real_path, _contents(section, spec) if section else {}, stored, topics)
+    contents = _contents(section, spec) if section else {}
+    return ChosenCluster(spec, settings, given, real_path, contents, stored, topics, earlier=stored)
 
 
 def starting_spec(chosen: ChosenCluster, topology: ClusterSpec | None) -> ClusterSpec:
@@ -157,28 +158,30 @@ def held_back_configs(chosen: ChosenCluster) -> dict[str, str]:
 
     They stay in force until every change is checked, because a start that is rejected must delete no record.
     """
-    if chosen.stored is None:
+    if chosen.earlier is None:
         return {}
-    prefixes = ("log.retention.", _CLEANUP_POLICY)
-    stored = {name: value for name, value in chosen.stored.config.items() if name.startswith(prefixes)}
-    before = Configs.of(node_configs([f"{name}={value}" for name, value in stored.items()]), chosen.stored.profile)
+    before = Configs.of(cleanup_configs(chosen.earlier), chosen.earlier.profile)
     after = Configs.of(chosen.spec.properties, chosen.spec.profile)
-    policy = before.text(_CLEANUP_POLICY)
-    kept = {} if policy == after.text(_CLEANUP_POLICY) else {_CLEANUP_POLICY: policy}
-    for name in _RETENTION_LIMITS:
-        was_unlimited, is_limited = before.integer(name) < 0, after.integer(name) >= 0
-        if is_limited and (was_unlimited or after.integer(name) < before.integer(name)):
-            kept[name] = before.text(name)
-    return kept
+    changed = [] if before.text(CLEANUP_POLICY) == after.text(CLEANUP_POLICY) else [CLEANUP_POLICY]
+    changed += [name for name in RETENTION_LIMITS if is_lowered(name, before, after)]
+    return {name: before.text(name) for name in changed}
 
 
-def _with_unfinished_work(settings: ClusterSettings, data: Path) -> ClusterSettings:
+def cleanup_configs(settings: ClusterSettings) -> dict[str, str]:
+    """Return the broker configs that decide when records and offsets are deleted."""
+    return node_configs([f"{name}={value}" for name, value in settings.config.items() if name.startswith(PREFIXES)])
+
+
+def _with_earlier_state(chosen: ChosenCluster, data: Path) -> ChosenCluster:
     """Keep what is no setting, and so must outlast `--reset-settings`."""
     try:
-        earlier = load_settings(data) or settings
+        earlier = load_settings(data)
     except LabError:  # the option is the remedy for a damaged file
-        return settings
-    return replace(settings, applied=replace(earlier.applied, file_configs=settings.applied.file_configs))
+        return chosen
+    if earlier is None:
+        return chosen
+    applied = replace(earlier.applied, file_configs=chosen.settings.applied.file_configs)
+    return chosen._replace(settings=replace(chosen.settings, applied=applied), earlier=earlier)
 
 
 def _require_registry(file: Path, overrides: dict[str, Any]) -> None:
@@ -271,6 +274,7 @@ def _scenario_plan(file: Path, given: Mapping[str, Any], notify: Callable[[str],
     """Return a scenario's plan, and print which parts of it a running cluster does not use."""
     from fencepost.cli.runs.scenario_files import load
     from fencepost.scenario import ScenarioError, make_plan
+    from fencepost.scenario.language.reduced_imports import reduction_notice
 
     for name in _SET_BY_SCENARIO:
         if name in given:
@@ -285,6 +289,8 @@ def _scenario_plan(file: Path, given: Mapping[str, Any], notify: Callable[[str],
         remedy = f"Remove it, and limit the running cluster: fencepost break limit brokers --request-time 5ms{named}"
         raise LabError(f"{file}: cluster/capacity applies only to a run of the scenario.", remedy, USAGE)
     scenario = plan.scenario
+    if notice := reduction_notice(file, scenario.imported, plan.cluster):
+        notify(f"{notice}.")
     if simulated := scenario.cluster.simulator_keys:
         notify(f"Ignored, because only the simulator has it: {', '.join(simulated)}.")
     parts = {"clients": scenario.all_clients, "steps": plan.steps, "checks": scenario.expect}

@@ -16,6 +16,7 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, patch_between, patched, read_document
 from fencepost.scenario.language.keys.cluster import FROM
 from fencepost.scenario.language.keys.config_from import CONFIG_FROM
+from fencepost.scenario.language.reduced_imports import reduction_notice
 from fencepost.scenario.language.topic_paths import with_absolute_paths
 from fencepost.scenario.language.validation_errors import line_of
 
@@ -66,7 +67,7 @@ def read_project(
 ) -> Document:
     """Return the validated `cluster` of a project file. Raises ScenarioError, whose problems name that file.
 
-    `notify` gets a sentence if the file is a scenario that has more to run than its cluster.
+    `notify` gets a sentence if the file is a scenario that has more to run than its cluster, or a reduced import.
     """
     from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and most files need none)
 
@@ -80,13 +81,16 @@ def read_project(
         raise ScenarioError([f"more than {_CHAIN_MAX} files include each other"])
     try:
         document = located(read_document(text), path.absolute().parent, (*readers, path.resolve()))
-        cluster: Document | None = make_plan(document).document.get("cluster")
+        plan = make_plan(document)
     except ScenarioError as error:
         raise ScenarioError([_in_file(path, text, problem) for problem in error.problems]) from None
+    cluster: Document | None = plan.document.get("cluster")
     if cluster is None:
         raise ScenarioError([f"{path} has no `cluster`: describe the topics there"])
     if notify and (unused := [key for key in ("clients", "steps", "expect") if document.get(key)]):
         notify(f"Only `fencepost run` uses these keys of {path.name}: {', '.join(unused)}")
+    if notify and (notice := reduction_notice(path, plan.scenario.imported, plan.cluster)):
+        notify(notice)
     return cluster
 
 
