@@ -45,6 +45,7 @@ MAIN_VARIANTS = {
     "controller-minority-partition": (),
     "game-day": ("zone-silent-a",),
     "leader-crash-acks-all": (),
+    "pipeline": ("consumer-crash-router-1",),
     "power-loss-last-replica": (),
     "rolling-deployment": ("cooperative",),
 }

@@ -17,6 +17,7 @@ from msgspec import Struct
 from fencepost.base.ids import TopicPartition
 from fencepost.base.key_hash import key_hash
 from fencepost.base.ports import Rng
+from fencepost.lab.argument_text import closing_bracket, name_in
 
 ROLES = ("nodes", "brokers", "controllers", "active-controller", "clients", "rest")
 PICKS = ("one", "minority", "majority")
@@ -178,8 +179,7 @@ def _parse_term(text: str, position: int) -> tuple[Selector, int]:
     if name in PICKS:
         inner, position = parse_selector_at(text, match.end())
         return Pick(name, inner), _closing(text, position)
-    end = text.find(")", match.end())
-    if end < 0:
+    if (end := closing_bracket(text, match.end())) is None:
         raise SelectorError(f"{text!r}: {name}( is not closed")
     if name == "follower":  # the plural would select all of them
         raise SelectorError(f"unknown selector follower(); did you mean one(followers({text[match.end() : end]}))?")
@@ -231,7 +231,7 @@ def check_coordinated(text: str) -> tuple[str, str]:
     kind, colon, name = text.partition(":")
     if kind not in COORDINATOR_TOPICS or not colon or not name:
         raise SelectorError(f"coordinator({text}): write coordinator(group:NAME) or coordinator(txn:TRANSACTIONAL-ID)")
-    return kind, name
+    return kind, name_in(name)
 
 
 def rack_members(facts: ClusterFacts, rack: str) -> tuple[str, ...]:

@@ -161,8 +161,10 @@ def test_saved_run_replays_identically(short: Path, tmp_path: Path) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.soak_except("demo")  # tests/pinned compares the verdicts and trace hashes of all
-@pytest.mark.parametrize(  # a plain run of game-day is dozens of runs
-    "path", sorted(set(SCENARIOS.glob("*.yaml")) - {SCENARIOS / "game-day.yaml"}), ids=lambda path: path.stem
+@pytest.mark.parametrize(  # a plain run of those with `failures` is dozens of runs
+    "path",
+    sorted(path for path in SCENARIOS.glob("*.yaml") if path.stem not in ("game-day", "pipeline")),
+    ids=lambda path: path.stem,
 )
 def test_bundled_scenario_has_expected_verdicts_and_same_trace_across_environments(path: Path, tmp_path: Path) -> None:
     command = [*COMMAND, "run", str(path), "--seed", "7", "--json", "--no-report"]

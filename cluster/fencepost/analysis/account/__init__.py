@@ -20,6 +20,7 @@ the trace does not explain is a part of the kind `unexplained`.
 for at a moment (`reason.Now`). The blocker returns a `Reason` with the events behind it, or None if the trace shows
 none. Blockers call each other, down to a step or a setting:
 
+    of_chain      each copier in turn, and then the last reader
     of_read       its write, its commit, an open transaction, a member, the serving replica, or earlier records
     of_group      a member, a rebalance, or a timer
     of_send       the commit, a transaction, or its request

@@ -39,6 +39,10 @@ class Harm:
     """Those in which a record that waited may be."""
     start_s: float = 0.0
     end_s: float = 0.0
+    path: tuple[str, ...] = ()
+    """For a wait through a chain: the names of the record, and of each copy on its way."""
+    source: str = ""
+    """The producer at the start of that chain."""
 
     def is_during(self, outage: Outage) -> bool:
         """Whether it overlaps an outage of the same client or group."""

@@ -11,6 +11,7 @@ from fencepost.analysis.account import faults
 from fencepost.analysis.account.chain import event_links, link_of
 from fencepost.analysis.account.harm import Harm, HarmKind
 from fencepost.analysis.account.link import UNEXPLAINED, Account, Config, Link
+from fencepost.analysis.account.of_chain import ThroughChain
 from fencepost.analysis.account.of_partition import Partition, quorum_wait
 from fencepost.analysis.account.of_read import ReadWait
 from fencepost.analysis.account.of_request import Requests
@@ -68,6 +69,9 @@ def account_of_wait(run: IndexedRun, harm: Harm) -> Account:
         return _account(run, harm, partial(quorum_wait, run))
     if harm.kind == "partition-outage":
         return _account(run, harm, Partition(run, TopicPartition.parse(harm.partition)).outage_blocker(end_us))
+    if harm.path:
+        chain = ThroughChain(run, harm)
+        return _account(run, _of_record(harm, chain.record), chain, chain.copies)
     if (record := waiting_record(run, harm)) is None:
         return _account(run, harm, _without_record(run, harm))
     if harm.kind == "send-wait":

@@ -219,6 +219,8 @@ def wait_title(harm: Harm, wait_s: float) -> str:
     match harm.kind:
         case "failed-send":
             return f"Why a send of {shown(harm.client)} got no acknowledgement in {length}"
+        case "read-wait" if harm.source:
+            return f"Why a record took {length} from {shown(harm.source)} to {shown(harm.group or harm.client)}"
         case "read-wait":
             return f"Why a record waited {length} for {shown(harm.group or harm.client)}"
         case "partition-outage":

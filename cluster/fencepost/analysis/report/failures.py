@@ -87,6 +87,8 @@ def _is_about(check: CheckResult, harm: Harm) -> bool:
         for place in check.sightings
     ):
         return True
+    if check.wait is not None and check.wait.path and not check.sightings:
+        return harm.path == tuple(name for _, name in check.wait.path)
     subject = harm.group or harm.client or harm.partition.rpartition("-")[0]
     start_s, end_s = check.window_s or (harm.start_s, harm.end_s)
     is_in_window = harm.end_s == 0 or (harm.start_s <= end_s and start_s <= harm.end_s)  # a record's harm has no times

@@ -13,8 +13,8 @@ _UNFINISHED_WORK = ("pending", "missed", "failed", "unknown")
 def leading_check(result: RunResult) -> CheckResult | None:
     """Return the check, or None if the run's figures come first.
 
-    The order is: a loss, a broken invariant, other harm to records or sends, a condition that should have held or
-    that was never met, waits and outages, and then any other condition.
+    The order is: a loss, a broken invariant, a limit on a chain, other harm to records or sends, a condition that
+    should have held or that was never met, waits and outages, and then any other condition.
     """
     harmful, failed = figures_of(result).harmful, _failed(result)
     is_stated_by_figure = any(_measures(figure, check) for check in failed for figure in harmful)
@@ -22,6 +22,8 @@ def leading_check(result: RunResult) -> CheckResult | None:
         return None
     if invariants := [check for check in failed if check.violations]:
         return invariants[0]
+    if chains := [check for check in failed if check.wait and check.wait.path]:
+        return chains[0]
     if any(not figure.is_time for figure in harmful):
         return None
     for check in failed:

@@ -47,6 +47,10 @@ class CheckedWait:
     name: str
     start_s: float
     end_s: float
+    path: tuple[tuple[str, str], ...] = ()
+    """For a wait through a chain: the topic and the name of the record, and of each copy on its way."""
+    source: str = ""
+    """The producer at the start of that chain."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,7 +123,7 @@ class CheckResult:
     margin: Margin | None = None
     """None unless it limits one number."""
     wait: CheckedWait | None = None
-    """The wait that broke its limit on a delay, a latency or a lag."""
+    """The wait that broke its limit on a delay, a latency or a lag. A chain's longest one is here in any case."""
     detects_incident: bool = False
     """It holds while an incident's metric shows the problem, so a fix is expected to violate it."""
 

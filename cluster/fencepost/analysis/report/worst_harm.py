@@ -7,6 +7,7 @@ These are the harms in order, with what the diagram shows:
 - Aborted records that a group processed: the first one.
 - Records out of order: the first two that changed places.
 - Failed sends, then those with an unknown outcome: the first send with the most frequent error.
+- A wait through a chain that a check limits: the last copy of the record that waited longest.
 - An unusual wait: the record that waited longest. A consumer's wait is chosen if it is a second longer than any
   producer's.
 - An outage of a partition or of the controllers: its failover or election, or else its changes of state.
@@ -38,9 +39,10 @@ from fencepost.analysis.report.figures.measurement import (
 )
 from fencepost.analysis.report.harm import LOSSES, wait_clause
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
-from fencepost.analysis.report.result import CheckResult, RunResult
+from fencepost.analysis.report.result import CheckedWait, CheckResult, RunResult
 from fencepost.analysis.report.timeline import Interruption, StateLane
 from fencepost.analysis.wording import count, listed
+from fencepost.base.plain_text import shown
 
 _SKIPS = ("group-skip", "share-archived", "share-skip", "share-removed", "share-unprocessed")
 _REPEATS = ("group-repeat", "share-repeat")
@@ -78,11 +80,30 @@ def _candidates(result: RunResult) -> Iterator[Harm]:
 
 def _checked_waits(checks: Sequence[CheckResult], result: RunResult) -> Iterator[Harm]:
     """Yield the waits that broke some checks, in the order of `_wait_rank`."""
-    waits = [check.wait for check in checks if check.wait]
+    waits = [check.wait for check in checks if check.wait and not (check.wait.path and check.sightings)]
     for wait in sorted(waits, key=lambda wait: _wait_rank(wait.kind, wait.end_s - wait.start_s), reverse=True):
+        if wait.path:
+            yield _chain_wait(wait)
+            continue
         figure, figures = Figure("wait", wait.name, wait.kind), figures_of(result)
         length = replace(figures.measured(figure), value=wait.end_s - wait.start_s)
         yield _wait(figure, _wait_summary(figure, length), result, wait.start_s, wait.end_s)
+
+
+def _chain_wait(wait: CheckedWait) -> Harm:
+    client, group = ("", wait.name) if wait.kind == "group" else (wait.name, "")
+    length, (topic, _) = wait_text(wait.end_s - wait.start_s), wait.path[-1]
+    summary = f"A record took {length} from {shown(wait.source)} to {shown(wait.name)}."
+    harm = Harm("read-wait", summary, client, group, topics=(topic,), start_s=wait.start_s, end_s=wait.end_s)
+    return replace(harm, path=tuple(name for _, name in wait.path), source=wait.source)
+
+
+def _notable_chain_waits(result: RunResult) -> Iterator[Harm]:
+    """Yield the longest wait of each chain that a check limits, even if that check holds."""
+    waits = (check.wait for check in result.checks if check.wait and check.wait.path)
+    for wait in sorted(waits, key=lambda wait: wait.start_s - wait.end_s):
+        if wait.end_s - wait.start_s >= NOTABLE_WAIT_S:
+            yield _chain_wait(wait)
 
 
 def _final_state(check: CheckResult, result: RunResult) -> Iterator[Harm]:
@@ -202,6 +223,7 @@ def _harms(result: RunResult, figures: Figures, *, repeats_first: bool = False) 
             yield Harm("failed-send", f"{records(figure, 'send')} of {figure.subject} {predicate}.", figure.subject)
     interruptions = chain(_waits(result, figures, is_unusual=True), _outages(result, figures))
     if not repeats_first:
+        yield from _notable_chain_waits(result)
         yield from interruptions
     if (figure := Figure("duplicates")) in figures.harmful:
         yield from of_anomaly("write", ("duplicate",), f"The log has {records(figure, 'duplicate')}.")

@@ -15,6 +15,7 @@ from msgspec import Struct, field
 from fencepost.base.fault_catalogue import BY_VERB, FaultKind
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.ports import Rng
+from fencepost.lab.argument_text import split_outside_brackets
 from fencepost.lab.faults.api_names import check_apis, check_apis_in_scope, check_error, kafka_names, rpc_names
 from fencepost.lab.faults.resolved_fault import ResolvedFault, named
 from fencepost.lab.faults.topic_scope import topic_scope
@@ -74,7 +75,7 @@ def split_targets(kind: FaultKind, argument: object) -> dict[str, str]:
     if kind.takes == "nodes":
         return {"targets": join_selectors(argument)}
     if kind.takes == "link":
-        ends = [end.strip() for end in argument.split("->")] if isinstance(argument, str) else []
+        ends = split_outside_brackets(argument, "->") if isinstance(argument, str) else []
         if len(ends) == 1 and kind.default_destination:
             ends.append(kind.default_destination)
         if len(ends) != 2 or not all(ends):
@@ -103,7 +104,7 @@ def join_selectors(argument: object) -> str:
 
 def parse_action(verb: str, groups: Mapping[str, str], settings: Mapping[str, Any]) -> FaultAction:
     """Parse the groups that `split_targets` returned. Raises SelectorError."""
-    parsed = {name: tuple(parse_selector(part.strip()) for part in text.split(",")) for name, text in groups.items()}
+    parsed = {name: tuple(map(parse_selector, split_outside_brackets(text))) for name, text in groups.items()}
     return FaultAction(verb, parsed, settings)
 
 

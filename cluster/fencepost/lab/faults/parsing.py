@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from fencepost.base.fault_catalogue import BY_VERB, FaultKind
+from fencepost.lab.argument_text import split_outside_brackets
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.faults.actions import split_targets
 from fencepost.lab.faults.options import check_option_names, check_settings, parse_option
@@ -52,7 +53,7 @@ def fault_request(
         groups = {} if kind.takes == "operation" else split_targets(kind, targets)
         lists = [
             clients,
-            ",".join(groups.values()).split(","),
+            split_outside_brackets(",".join(groups.values())),
             *(option for option in written.values() if type(option) is list),
         ]
         if max(map(len, lists)) > _NAMES_MAX:

@@ -20,6 +20,7 @@ from itertools import cycle
 from random import Random
 
 from fencepost.base.config.configs import Configs
+from fencepost.lab.argument_text import as_argument
 from fencepost.scenario.explore.steps import STRIKES, LossBudget, StepList, log_uniform
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
@@ -152,7 +153,7 @@ class ChainGenerator:
             left = self._steps.at(at_ms, {"restart": name})
             states = ("Reconciling",) if client.has_member_epochs else ("PreparingRebalance", "CompletingRebalance")
             state = self._rng.choice(states)
-            last = self._steps.when(left, f"group-state({client.group}) == {state}")
+            last = self._steps.when(left, f"group-state({as_argument(client.group)}) == {state}")
         delay_ms = self._sessions(0.02, 2)
         self._steps.after(last, delay_ms, self._strike_leader(partition), self._sessions(1, 4))
         if self._rng.random() < 0.8:
@@ -175,7 +176,8 @@ class ChainGenerator:
             apis += ["AddOffsetsToTxn", "TxnOffsetCommit"] if client.transact else []
             self._steps.at(at_ms, {"hold": f"{name} -> brokers", "apis": [self._rng.choice(apis)]}, lasts_ms)
             return
-        is_busy = self._transaction_event(name) if client.is_transactional else f"lag(group:{client.group}) > 0"
+        has_lag = f"lag(group:{as_argument(client.group or '')}) > 0"
+        is_busy = self._transaction_event(name) if client.is_transactional else has_lag
         is_busy = f"lag({name}) > 0" if client.share_group else is_busy
         busy = self._steps.when(self._steps.note(at_ms, f"Wait until {name} is busy"), is_busy)
         fault = {self._rng.choice(("pause", "isolate")): name}

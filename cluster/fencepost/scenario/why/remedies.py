@@ -302,7 +302,7 @@ REMEDIES = (
         is_default=True,
     ),
     Remedy(
-        "commits after the sends",
+        "commit=after",
         (*_LOSS, "failed", "unknown", "check"),
         _clients(_commits_before_sends, {"commit": "after", "enable.auto.commit": None}),
         trade_off="each batch waits for its acknowledgements, and a crash repeats it",

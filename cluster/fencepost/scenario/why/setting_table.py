@@ -17,7 +17,7 @@ from typing import Any, Literal, NamedTuple
 from fencepost.base.config.client_configs import NUMBERS
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
-from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.keys.clients import Client, split_prefix
 from fencepost.scenario.language.keys.library_configs import counterpart, definition
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.changes import Change, Path, paths_of
@@ -233,6 +233,7 @@ class _Pair(NamedTuple):
 @cache
 def java_name(config: str) -> str:
     """Return the name under which the table lists a config of any library."""
+    _, config = split_prefix(config)
     if (own := definition("librdkafka", config)) is None or config in _OF_VALUES:
         return config
     return next((name for name in _OF_VALUES if counterpart("librdkafka", name) == own.names[0]), own.names[0])
@@ -241,7 +242,7 @@ def java_name(config: str) -> str:
 def is_number(client: Client, name: str) -> bool:
     """Whether a config of a client's library is a number that can change a simulated run."""
     if client.library != "librdkafka":
-        return name in NUMBERS
+        return split_prefix(name)[1] in NUMBERS
     own = definition(client.library, name)
     return own is not None and own.is_simulated and own.lowest is not None
 

@@ -92,7 +92,9 @@ class Suspects:
     def is_unrelated(self, change: Change, harm: Figure) -> bool:
         """Whether a change could reduce a harm to records or sends only by lucky timing."""
         deciding = self.deciding_failures if harm.kind in SEND_ERRORS else self.deciding_records
-        if deciding is None or harm.kind not in (*DAMAGE, *SEND_ERRORS, "repeated") or not change.can_be_cure:
+        is_lost_copy = harm.kind == "check" and "early-commit" in self.links
+        is_about_records = is_lost_copy or harm.kind in (*DAMAGE, *SEND_ERRORS, "repeated")
+        if deciding is None or not is_about_records or not change.can_be_cure:
             return False
         keys = {java_name(path[-1]) for path in paths_of(change.patch)}
         changes_only_timing = all(key in NUMBERS or key.endswith(".ms") or key in _TIMING_KEYS for key in keys)

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from math import ceil
+from itertools import accumulate
+from math import ceil, inf
 from typing import NamedTuple
 
 from fencepost.analysis.clients.model import ANY_PARTITION
@@ -180,6 +183,39 @@ def longest_delay(tracker: OutageTracker, kind: str, name: str, now_us: int, win
     return _with_unseen_sends(longest, tracker, readers, now_us, window)
 
 
+def delay_quantile(
+    tracker: OutageTracker, kind: str, name: str, now_us: int, window: Window, *, fraction: float
+) -> Longest:
+    """Return a quantile of the delays of a client's or a group's records. It is as uncertain as the longest delay.
+
+    Probes do not count. Overdue records that still wait give a lower bound: only the oldest one's age is known.
+    """
+    producers, readers = _subjects(tracker, kind, name)
+    probes_us = tracker.clients.workloads.first_probe_us or inf
+    records: Counter[int] = Counter()  # by the length of their wait
+
+    def add(finished: Iterable[tuple[int, int, int]], waiting: Waiting, expected_us: int) -> None:
+        for began_us, ended_us, count in finished:
+            if began_us < probes_us and window.includes(began_us, ended_us, expected_us):
+                records[ended_us - began_us] += count
+        if waiting.is_overdue and _is_in(window, waiting, expected_us):
+            records.update({waiting.longest_us: 1})
+            records.update({0: waiting.count - 1})
+
+    for producer in producers:
+        add(((*row, 1) for row in producer.delays.rows()), producer.waiting(now_us), producer.expected_delay_us)
+    for reader in readers:
+        finished = (row for position in reader.positions.values() for row in position.delays.finished_waits())
+        add(finished, tracker.waiting_for(reader, now_us), tracker.expected_delay_us(reader, of_fastest_member=True))
+    longest = longest_delay(tracker, kind, name, now_us, window)
+    if not records.total():
+        return longest
+    lengths_us = sorted(records)
+    ranks = list(accumulate(records[length_us] for length_us in lengths_us))
+    length_us = lengths_us[bisect_left(ranks, _rank(records.total(), fraction))]
+    return longest._replace(length_us=length_us, least_us=None)
+
+
 class ClientWait(NamedTuple):
     """The wait of one record. `kind` and `name` are those of a `Delay`."""
 
@@ -353,8 +389,17 @@ def latency_ms(producers: Sequence[ProducerWaits], fraction: float, now_us: int,
         return None
     ended_us.sort()
     samples = filter(None, (ended_us, sorted(ended_us + pending_us), sorted(ended_us + pending_us + unsent_us)))
-    # The quantile by nearest rank. Rounding keeps a floating-point error from raising the rank.
-    return max(sample[max(1, ceil(round(fraction * len(sample), 6))) - 1] for sample in samples) / 1000
+    return max(nearest_rank(sample, fraction) for sample in samples) / 1000
+
+
+def nearest_rank(ascending: Sequence[int], fraction: float) -> int:
+    """Return a quantile of some values."""
+    return ascending[_rank(len(ascending), fraction) - 1]
+
+
+def _rank(count: int, fraction: float) -> int:
+    """Rounding keeps a floating-point error from raising the rank."""
+    return max(1, ceil(round(fraction * count, 6)))
 
 
 def unseen_latency_us(tracker: OutageTracker, name: str, now_us: int, window: Window) -> int:

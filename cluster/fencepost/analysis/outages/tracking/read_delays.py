@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_right
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from fencepost.analysis.cluster.ranges import Ranges
 from fencepost.analysis.outages.tracking.backlog import PartitionBacklog
@@ -43,6 +43,8 @@ class ReadDelays:
         """The end of the log when `_finished_before_append` was last compared with it."""
         self._past_read_ends, self._advance_times_us = array("q"), array("q")
         """Each value that `_read_end` has had, and since when."""
+        self._skips: set[tuple[int, int]] = set()
+        """Those pairs that ended a skip."""
 
     def start_at(self, offset: int) -> None:
         """Set the first position, unless the reader has moved already."""
@@ -101,6 +103,7 @@ class ReadDelays:
         self._unfinished = self._unfinished.within(offset)
         if offset > self._read_end:
             self._add_wait(self._backlog.sent.oldest_us(self._read_end, offset), now_us)
+            self._skips.add((offset, now_us))
             self._advance(offset, now_us)
 
     def lose(self, first: int, end: int, now_us: int) -> None:
@@ -147,6 +150,25 @@ class ReadDelays:
         """Return when the reader first went beyond an offset, if it has."""
         index = bisect_right(self._past_read_ends, offset)
         return self._advance_times_us[index] if index < len(self._past_read_ends) else None
+
+    def has_started_beyond(self, offset: int) -> bool:
+        """Whether the reader's first position was after a record."""
+        return offset < self._start
+
+    def finished_waits(self) -> Iterator[tuple[int, int, int]]:
+        """Yield the start and the end of the wait of every finished record, and how many records had that wait.
+
+        The reader's table has only the longest wait of the records that it finished together.
+        """
+        if self.passed.ends_us:
+            yield from ((*row, 1) for row in self.passed.rows())
+            return
+        sent, first = self._backlog.sent, self._start
+        for end, ended_us in zip(self._past_read_ends, self._advance_times_us, strict=True):
+            if (end, ended_us) not in self._skips:
+                for sent_us, count in sent.between(first, end):
+                    yield min(max(sent_us, self._began_us), ended_us), ended_us, count
+            first = end
 
     def pending(self, *, committed_only: bool, intact_from: int, end: int = NO_RECORD) -> tuple[int, int]:
         """Return how many records below the offset `end` still wait, and since when the oldest has.

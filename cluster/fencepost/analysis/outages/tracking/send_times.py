@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from array import array
+from collections.abc import Iterator
 
 NO_RECORD = 2**62
 """Stands for the time of a marker or an aborted record, which no consumer waits for. It is later than any other."""
@@ -39,6 +40,12 @@ class SendTimes:
         """Return the number of records in a range of offsets."""
         times_us = self._between(first, end)
         return max(0, min(self.existing_end, end) - first) + len(times_us) - times_us.count(NO_RECORD)
+
+    def between(self, first: int, end: int) -> Iterator[tuple[int, int]]:
+        """Yield the send times in a range of offsets, each with its number of records."""
+        if (existing := min(self.existing_end, end) - first) > 0:
+            yield self._existing_us, existing
+        yield from ((time_us, 1) for time_us in self._between(first, end) if time_us != NO_RECORD)
 
     def count_sent(self, since_us: int, until_us: int) -> int:
         """Return the number of records that were sent from one time to another."""

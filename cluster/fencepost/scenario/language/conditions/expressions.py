@@ -12,6 +12,7 @@ import math
 import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Literal
 
 from fencepost.analysis.clients import client_values
@@ -21,13 +22,15 @@ from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, Latenc
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.cluster.unnoticed import as_owner
 from fencepost.analysis.logs.acknowledgements import Acknowledgements
-from fencepost.analysis.outages.queries.limits import Longest, latency_ms, longest_delay, longest_outage
+from fencepost.analysis.outages.queries.chains import Chain, ChainWaits
+from fencepost.analysis.outages.queries.limits import Longest, delay_quantile, latency_ms, longest_delay, longest_outage
 from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.analysis.outages.tracking.tracker import OutageTracker
 from fencepost.analysis.outages.wait_times import WHOLE_RUN, Window
 from fencepost.base.ids import is_internal_topic
 from fencepost.base.log_dirs import LogDirs
 from fencepost.base.units import US_PER_SECOND
+from fencepost.lab.argument_text import closing_bracket, name_in, split_outside_brackets
 from fencepost.lab.faults.api_names import kafka_names
 from fencepost.lab.faults.instances import Application
 from fencepost.lab.quantities import DURATION, parse_duration_us, parse_offset_us
@@ -38,6 +41,7 @@ from fencepost.lab.selectors import (
     check_partition,
     did_you_mean,
 )
+from fencepost.scenario.language.conditions.chain_arguments import Route, find_chain
 from fencepost.scenario.language.conditions.comparisons import COMPARISONS, Value, is_missing, size_of
 from fencepost.scenario.language.conditions.metric_arguments import ERROR_NAMES, parse_metric, parse_quantile
 from fencepost.scenario.language.conditions.sources import Source, Unobserved, whole_history
@@ -77,6 +81,7 @@ class Scope:
     acknowledgements: Acknowledgements | None = None
     """The source of `lost` until the run ends."""
     outages: OutageTracker | None = None
+    chains: ChainWaits | None = None
     unobserved: Unobserved | None = None
     """None until a node's events have had a gap."""
     assumes_worst: bool = False
@@ -126,6 +131,8 @@ class Vocabulary:
     """The nodes that are not brokers."""
     applications: Mapping[str, Application] = field(default_factory=dict)
     """The clients that have instances. `clients` has their names, and those of the instances."""
+    routes: Mapping[str, Route] = field(default_factory=dict)
+    """By instance: what the built-in clients read and write."""
 
     def instances_of(self, client: str) -> tuple[str, ...]:
         """Return all built-in instances that a name may stand for during a run, or else the name itself."""
@@ -155,6 +162,12 @@ class Term:
     """How far back a latency with its own window looks, or else 0."""
     limit: Limit
     """The limit that the comparison puts on it."""
+    chain: Chain | None = None
+
+    @property
+    def covers_scope(self) -> bool:
+        """Whether it is a percentile or a chain of `delay()`, which has one value for a check's whole scope."""
+        return self.function == "delay" and (self.chain is not None or bool(self.options))
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,7 +239,13 @@ class Expression:
     @property
     def subjects(self) -> set[str]:
         """The names in its terms, such as `p1` for `rate(acked(p1))` and `g` for `lag(group:g)`."""
-        return {term.subject for term in self.terms if term.subject}
+        ends = {term.chain.end for term in self.terms if term.chain}
+        return {term.subject for term in self.terms if term.subject} | ends
+
+    @property
+    def covers_scope(self) -> bool:
+        """Whether it is evaluated only once, on all records of a check's scope."""
+        return any(term.covers_scope for term in self.terms)
 
     @property
     def reads_isr(self) -> bool:
@@ -374,6 +393,7 @@ class _Operand:
             self.in_ms,
             self.recent_us,
             self.limit,
+            None if self.wait_term is None else self.wait_term.chain,
         )
 
 
@@ -509,11 +529,26 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
 
 
 def _longest(find: Callable[[OutageTracker, str, str, int, Window], Longest], kind: str, name: str) -> _Operand:
-    """Return the longest outage or delay of a subject, in milliseconds."""
+    """Return an outage or a delay of a subject."""
 
     def measure(scope: Scope) -> Longest:
         assert scope.outages is not None
         return find(scope.outages, kind, name, scope.now_us, scope.window)
+
+    term = WaitTerm("outage" if find is longest_outage else "delay", SUBJECT_KINDS.get(kind, (kind,)), name)
+    return _wait(measure, term, kind)
+
+
+def _through_chain(chain: Chain, fraction: float | None) -> _Operand:
+    def measure(scope: Scope) -> Longest:
+        assert scope.chains is not None
+        return scope.chains.delay(chain, scope.window, fraction)
+
+    return _wait(measure, WaitTerm("delay", SUBJECT_KINDS["client"], chain.source, chain), "chain")
+
+
+def _wait(measure: Callable[[Scope], Longest], term: WaitTerm, kind: str) -> _Operand:
+    """Return a measured wait in milliseconds."""
 
     def read(scope: Scope) -> Value:
         if scope.outages is None:
@@ -527,14 +562,13 @@ def _longest(find: Callable[[OutageTracker, str, str, int, Window], Longest], ki
             return longest.least_us / 1000
         return longest.length_us / 1000
 
-    term = WaitTerm("outage" if find is longest_outage else "delay", SUBJECT_KINDS.get(kind, (kind,)), name)
     return _Operand(
         read,
         is_sampled=True,
         is_number=True,
         in_ms=True,
         outage=measure,
-        subject=name,
+        subject=term.name,
         subject_kind=kind,
         wait_term=term,
     )
@@ -711,7 +745,7 @@ class _Parser:
         ):
             return parse(argument)
         if function == "latency" or function in VALUES_OF[Argument.CLIENT]:
-            return self._of_client(function, *map(str.strip, argument.split(",")))
+            return self._of_client(function, *split_outside_brackets(argument))
         return self._of_cluster(function, argument)
 
     def _of_cluster(self, function: str, argument: str) -> _Operand:
@@ -722,18 +756,29 @@ class _Parser:
         if definition := VALUES_OF[Argument.KEY].get(function):
             if function == "coordinator":
                 check_coordinated(argument)
-            return _defined(definition, argument)
+                return _defined(definition, argument)
+            return _defined(definition, self._one_name(function, argument.removeprefix("group:")))
         if definition := VALUES_OF[Argument.PARTITION].get(function):
             return _defined(definition, check_partition(argument, self.vocabulary.topics))
         raise SelectorError(f"unknown value {function}(){did_you_mean(function, _FUNCTIONS)}")
 
     def _argument(self, function: str) -> str:
-        end = self.text.find(")", self.position)
-        if end < 0:
+        if (end := closing_bracket(self.text, self.position + self.text.startswith("(", self.position))) is None:
             raise SelectorError(f"{self.text!r}: {function}( is not closed")
         argument = self.text[self.position + 1 : end].strip()
         self.position = end + 1
         return argument
+
+    def _one_name(self, function: str, argument: str) -> str:
+        """Return the name of a group or a client. With a comma, it needs quotes unless a built-in client has it."""
+        if len(split_outside_brackets(argument)) > 1 and not self._is_built_in_group(argument):
+            raise SelectorError(
+                f"{self.text!r}: {function}() takes one name. If that has a comma, put it in double quotes"
+            )
+        return name_in(argument)
+
+    def _is_built_in_group(self, name: str) -> bool:
+        return any(route.group == name for route in self.vocabulary.routes.values())
 
     def _of_program(self, function: str, name: str) -> _Operand:
         if name not in self.vocabulary.programs:
@@ -747,7 +792,7 @@ class _Parser:
     def _lag(self, argument: str) -> _Operand:
         words = self.vocabulary
         if argument.startswith("group:"):
-            return _defined(VALUES_OF[Argument.KEY]["lag"], argument.removeprefix("group:"))
+            return _defined(VALUES_OF[Argument.KEY]["lag"], self._one_name("lag", argument.removeprefix("group:")))
         is_client = argument in words.clients or argument.startswith("client:")
         if not is_client and argument.rpartition("-")[2].isdigit():
             return _defined(VALUES_OF[Argument.PARTITION]["lag"], check_partition(argument, words.topics))
@@ -767,6 +812,36 @@ class _Parser:
         return None if is_built_in else whole_history
 
     def _delay(self, argument: str) -> _Operand:
+        if argument.startswith("group:") and self._is_built_in_group(argument.removeprefix("group:")):
+            ends, options = [argument], []
+        else:
+            subject, *options = split_outside_brackets(argument)
+            ends = split_outside_brackets(subject, "->")
+        fraction = parse_quantile(options[0]) if len(options) == 1 else None
+        if options and fraction is None:
+            raise SelectorError(
+                f"delay({argument}): a comma is followed by one percentile, such as p99. "
+                'Put a name with a comma in double quotes, as in group:"a,b"'
+            )
+        if len(ends) > 1:
+            part = _through_chain(self._chain(argument, ends), fraction)
+        else:
+            kind, name = self._delay_subject(ends[0])
+            find = longest_delay if fraction is None else partial(delay_quantile, fraction=fraction)
+            part = replace(_longest(find, kind, name), source=self._source_about(kind, name))
+        return replace(part, options=tuple(options))
+
+    def _chain(self, argument: str, ends: list[str]) -> Chain:
+        if len(ends) > 2 or not all(ends):
+            raise SelectorError(f"delay({argument}): name only a chain's two ends, as in delay(shop -> group:billing)")
+        source, end = ends[0].removeprefix("client:"), ends[1].removeprefix("client:")
+        kind = "group" if end.startswith("group:") else "client"
+        try:
+            return find_chain(self.vocabulary.routes, source, kind, name_in(end.removeprefix("group:").strip()))
+        except SelectorError as error:
+            raise SelectorError(f"delay({argument}): {error}") from None
+
+    def _delay_subject(self, argument: str) -> tuple[str, str]:
         words = self.vocabulary
         prefix, _, name = map(str.strip, argument.partition(":"))
         if not (name and prefix in ("group", "client")):
@@ -775,14 +850,14 @@ class _Parser:
                 hint = did_you_mean(argument, words.clients)
                 raise SelectorError(f"delay({argument}): expected a client, client:ID or group:NAME{hint}")
             prefix, name = "client", argument
-        return replace(_longest(longest_delay, prefix, name), source=self._source_about(prefix, name))
+        return prefix, name_in(name)
 
     def _outage_subject(self, argument: str) -> tuple[str, str]:
         """Return the kind and the name of the subject of `outage()`."""
         words = self.vocabulary
         prefix, _, name = map(str.strip, argument.partition(":"))
         if name and prefix in ("group", "client", "topic"):
-            return prefix, name
+            return prefix, self._one_name("outage", name)
         if argument in words.dedicated_controllers:
             raise SelectorError(f"outage({argument}): {argument} is not a broker; write outage(controllers)")
         known = {"client": words.clients, "controllers": ("controllers",), "broker": words.nodes, "topic": words.topics}
@@ -806,7 +881,7 @@ class _Parser:
         words = self.vocabulary
         if not (name in words.clients or name.startswith("client:") or (name and words.any_client)):
             raise SelectorError(f"unknown client {name!r}{did_you_mean(name, words.clients)}")
-        return name.removeprefix("client:")
+        return name_in(name.removeprefix("client:"))
 
     def _of_client(self, function: str, name: str, *options: str) -> _Operand:
         client = self._client(name)

@@ -7,6 +7,7 @@ from typing import Literal, NamedTuple
 
 from fencepost.analysis.cluster.state import ClusterState
 from fencepost.analysis.outages.outage import CLIENT_KINDS, OFFSETS_TOPIC
+from fencepost.analysis.outages.queries.chains import Chain
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
 from fencepost.base.ids import INTERNAL_TOPICS
 from fencepost.base.key_hash import key_hash
@@ -26,6 +27,8 @@ class WaitTerm(NamedTuple):
     measure: Measure
     kinds: tuple[str, ...]
     name: str = ""
+    chain: Chain | None = None
+    """For a delay through a chain, which begins at the client `name`."""
 
     @property
     def is_progress(self) -> bool:
@@ -65,6 +68,9 @@ class WaitTerm(NamedTuple):
 
     def is_about(self, kind: str, names: Collection[str]) -> bool:
         """Whether it measures a subject that has some names."""
+        if self.chain is not None:
+            clients = self.chain.producers if kind == "producer" else self.chain.readers
+            return kind in self.kinds and not (clients | self.chain.copiers).isdisjoint(names)
         return kind in self.kinds and (not self.name or self.name in names)
 
 

@@ -31,6 +31,8 @@ def plan_check(
         expression = _condition(statement, steps).with_timeouts_as_failures(wanted=kind != "never")
     if expression is not None and expression.at_end_only and kind != "finally":
         raise ValueError(f"{statement!r} is known at the end only: use finally")
+    if expression is not None and expression.covers_scope and kind in ("sometimes", "eventually"):
+        raise ValueError(f"{statement!r} covers all records of the check's scope: use finally, or always with between")
     if expression is not None and expression.of_running_clients and kind == "finally" and not is_running:
         raise ValueError(f"{statement!r}: clients have exited by the end; use eventually, with within and of")
     return PlannedCheck(

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from fencepost.lab.argument_text import as_argument
 from fencepost.scenario.language.keys.clients import Client, source_topics
 from fencepost.scenario.language.planning.failure_own_steps import changes_brokers, downed_nodes
 from fencepost.scenario.language.planning.plan import Plan
@@ -145,11 +146,12 @@ def _coordinators(plan: Plan) -> list[Target]:
     targets: dict[tuple[str, str], Target] = {}
     for name, client in running_clients(plan).items():
         if group := client.group or client.share_group or (client.transact and name):
-            target = Target(f"coordinator-{group}", f"coordinator(group:{group})", is_coordinator=True)
+            target = Target(f"coordinator-{group}", f"coordinator(group:{as_argument(group)})", is_coordinator=True)
             targets.setdefault(("group", group), target)
         if client.is_transactional:
             stated = plan.stated_name(name)
-            target = Target(f"txn-coordinator-{stated}", f"coordinator(txn:{client.transactional_id or name})")
+            selector = f"coordinator(txn:{as_argument(client.transactional_id or name)})"
+            target = Target(f"txn-coordinator-{stated}", selector)
             targets.setdefault(("txn", stated), target)
     return list(targets.values())
 

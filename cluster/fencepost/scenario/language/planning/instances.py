@@ -8,6 +8,7 @@ from typing import NamedTuple
 from fencepost.analysis.scenario_defaults import instance_count, instance_names, peak_instances
 from fencepost.lab.faults.instances import Application
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.conditions.chain_arguments import Route
 from fencepost.scenario.language.keys.scenario import Client, Scenario
 from fencepost.scenario.language.programs.program import PROGRAM_INSTANCES_MAX, Program
 
@@ -22,6 +23,17 @@ class Expansion(NamedTuple):
     workloads: Mapping[str, Client]
     names: tuple[str, ...]
     """Every client that a fault can affect: workloads, programs, and their instances and dependencies."""
+
+    @property
+    def routes(self) -> dict[str, Route]:
+        """What each workload reads and writes."""
+        stated = {instance: name for name, each in self.applications.items() for instance in each.names}
+        return {name: _route(name, stated.get(name, name), client) for name, client in self.workloads.items()}
+
+
+def _route(name: str, application: str, client: Client) -> Route:
+    own_group = name if client.transact is not None else ""
+    return Route(application, client.group or client.share_group or own_group, client.read_topics, client.writes or "")
 
 
 def expand(scenario: Scenario) -> Expansion:

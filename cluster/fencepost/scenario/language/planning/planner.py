@@ -343,6 +343,7 @@ def step_planner(scenario: Scenario, spec: ClusterSpec) -> StepPlanner:
         dynamic_controllers=spec.controllers if spec.initial_voters else (),
         dedicated_controllers=() if spec.combined else spec.controllers,
         applications=clients.applications,
+        routes=clients.routes,
     )
     step_ids = [step.id for step in scenario.steps]
     return StepPlanner(words, step_ids, bound_names(scenario.steps), clients.workloads, spec.config_release)

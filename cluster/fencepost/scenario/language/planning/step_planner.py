@@ -207,6 +207,8 @@ class StepPlanner:
         expression = parse_expression(text, self.vocabulary)
         if expression.at_end_only and not at_end:
             raise SelectorError(f"{text!r} is known at the end only: use it in a check with finally")
+        if expression.covers_scope and not at_end:
+            raise SelectorError(f"{text!r} covers all records of a check's scope: use it in a check")
         for name in expression.variables:
             self._check_bound(name)
         return expression

@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from math import inf
+from operator import attrgetter
 
+from fencepost.analysis.clients.journeys import name_of
 from fencepost.analysis.clients.model import Send
+from fencepost.analysis.outages.queries.chains import Chain
 from fencepost.analysis.outages.queries.limits import longest_wait
 from fencepost.analysis.outages.wait_times import Window
 from fencepost.analysis.report import CheckResult
@@ -55,6 +58,8 @@ def with_wait(result: CheckResult, condition: Expression, scope: Scope, start_us
 
     A condition that asks for a long wait, such as `latency(p1, p50) >= 200ms`, is not broken by any.
     """
+    if chain := next((term.chain for term in condition.terms if term.chain), None):
+        return replace(result, wait=_chain_wait(chain, scope, start_us))
     if scope.outages is None or result.outcome != "violated":
         return result
     sides = (side for side in condition.sensitivities if side.term.measure in _OF_WAITS)
@@ -71,6 +76,16 @@ def with_wait(result: CheckResult, condition: Expression, scope: Scope, start_us
         return result
     start_s, end_s = (round((time_us - start_us) / US_PER_SECOND, 3) for time_us in (wait.began_us, wait.ended_us))
     return replace(result, wait=CheckedWait(wait.kind, wait.name, start_s, end_s))
+
+
+def _chain_wait(chain: Chain, scope: Scope, start_us: int) -> CheckedWait | None:
+    assert scope.chains is not None
+    waits = (wait for wait in scope.chains.waits(chain, scope.window) if wait.state != "dropped")
+    if (wait := max(waits, key=attrgetter("length_us"), default=None)) is None:
+        return None
+    start_s, end_s = (round((time_us - start_us) / US_PER_SECOND, 3) for time_us in (wait.began_us, wait.ended_us))
+    path = tuple((send.partition.topic, name_of(send)) for send in wait.path)
+    return CheckedWait("group" if chain.is_end_group else "consumer", chain.end, start_s, end_s, path, chain.source)
 
 
 def with_given_up_send(result: CheckResult, send: Send, start_us: int) -> CheckResult:
@@ -149,7 +164,7 @@ def checked_values(
 def limited_waits(check: PlannedCheck, scope: Scope) -> Iterator[tuple[Figure, Figure]]:
     """Yield the figure of each `delay` term with the waits that it measures. A member stands for its group."""
     terms = check.expression.terms if check.expression else ()
-    for term in (term for term in terms if term.function == "delay"):
+    for term in (term for term in terms if term.function == "delay" and not term.covers_scope):
         figure, name = _term_figure(check, term, term.text), term.subject
         if term.subject_kind == "group":
             yield figure, Figure("wait", name, "group")

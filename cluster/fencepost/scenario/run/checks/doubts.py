@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.causes.skips import UnrequestedSkips
 from fencepost.analysis.clients.group_values import has_been_active
+from fencepost.analysis.clients.journeys import name_of
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.clients.remedies import WATCH_CONSUMER
 from fencepost.analysis.cluster import unnoticed
@@ -20,9 +21,11 @@ from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.queries.limits import unseen_latency_us
 from fencepost.analysis.outages.queries.skipped_records import Skip, skips_among, skips_by_reset
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait
-from fencepost.analysis.report import CheckOutcome, CheckResult
+from fencepost.analysis.outages.wait_times import WHOLE_RUN
+from fencepost.analysis.report import CheckOutcome, CheckResult, ViolationLocation
 from fencepost.analysis.wording import count, listed
 from fencepost.base.plain_text import shown
+from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.conditions.expressions import Expression, Scope, Sensitivity
 from fencepost.scenario.language.conditions.values import TOTALS
@@ -115,13 +118,15 @@ class Doubt(NamedTuple):
     """Whether it violates a limit with a wait that never ends."""
     given_up: Send | None = None
     """The send that has this wait."""
+    sightings: tuple[ViolationLocation, ...] = ()
+    """Where the record that has this wait was last stored."""
 
 
 def settle(found: Found) -> CheckResult:
     """Return a check's result with its doubts. A changed outcome keeps the scope, but not the violations."""
     for rule in DOUBTS:
         if (doubt := rule(found)) is not None and doubt.reason:
-            result = replace(found.result, violations=(), violation_count=0, sightings=(), observed="")
+            result = replace(found.result, violations=(), violation_count=0, sightings=doubt.sightings, observed="")
             if doubt.is_endless:
                 result = replace(result, margin=endless_margin(result))
             if doubt.given_up is not None:
@@ -160,9 +165,14 @@ def no_records(found: Found) -> Doubt | None:
 
 
 def _unbroken_delay_limits(found: Found) -> list[Sensitivity]:
-    """Return the `delay` terms that an endless wait would take beyond their limits, unless a measured one has."""
+    """Return the `_delay_limits`, unless a measured wait has broken one."""
+    return [] if found.result.outcome == "violated" else _delay_limits(found)
+
+
+def _delay_limits(found: Found) -> list[Sensitivity]:
+    """Return the `delay` terms that an endless wait would take beyond their limits."""
     check, condition = found.check, found.condition
-    if check is None or condition is None or check.kind == "sometimes" or found.result.outcome == "violated":
+    if check is None or condition is None or check.kind == "sometimes":
         return []
     scope, is_violated_if = found.scope, check.kind == "never"
     delays = (side for side in condition.sensitivities if side.term.measure == "delay")
@@ -177,6 +187,9 @@ def given_up_send(found: Found) -> Doubt | None:
     for side in _unbroken_delay_limits(found):
         producers = scope.outages.sends.named(side.term.name) if "producer" in side.term.kinds else []
         given_up = (send for producer in producers for send in producer.given_up_in(scope.window))
+        if side.term.chain is not None and scope.chains is not None:  # a record may arrive all the same
+            arrived = {name_of(wait.path[0]) for wait in scope.chains.waits(side.term.chain, WHOLE_RUN)}
+            given_up = (send for send in given_up if name_of(send) not in arrived)
         if sends := [send for send in given_up if not stalls.overlap(send.called_us, send.ended_us)]:
             first = min(sends, key=attrgetter("ended_us"))
             reason = f"{_giving_up(side.term.name, first, sends)}, so {shown(side.text)} has no end"
@@ -193,13 +206,33 @@ def _giving_up(producer: str, first: Send, sends: Sequence[Send]) -> str:
     return f"{shown(producer)} gave up on {count(counted, 'send') if counted else 'a send in overtime'} {cause}"
 
 
+def dropped_record(found: Found) -> Doubt | None:
+    """An acknowledged record that never reaches the end of its chain exceeds every limit, at any percentile."""
+    scope = found.scope
+    for side in _delay_limits(found):
+        if (chain := side.term.chain) is None or scope.chains is None:
+            continue
+        if dropped := [wait for wait in scope.chains.waits(chain, scope.window) if wait.state == "dropped"]:
+            counted = [wait for wait in dropped if not wait.path[0].is_probe] or dropped
+            stored = scope.chains.last_stored(counted[0])
+            records = f"{count(len(counted), 'record')} of {shown(chain.source)}"
+            reason = f"{records} never reached {chain.end_text}, so {shown(side.text)} has no end"
+            reason += f". {name_of(counted[0].path[0])} got as far as {stored.partition}"
+            if late := scope.chains.late_reader(chain, stored):
+                reason += f", and {late.kind} {shown(late.name)} started after it (auto.offset.reset=latest)"
+            at_s = (counted[0].ended_us - found.evaluator.start_us) / US_PER_SECOND
+            place = ViolationLocation(at_s, str(stored.partition), stored.offset, name_of(stored))
+            return Doubt(reason, "violated", is_endless=True, sightings=(place,))
+    return None
+
+
 def skipped_record(found: Found) -> Doubt | None:
     """A delay lasts until a record is processed, so one that its reader skipped exceeds every limit."""
     check, scope, skips = found.check, found.scope, found.run.skips
     if check is None or scope.outages is None:
         return None
     doubt = None
-    for side in _unbroken_delay_limits(found):
+    for side in (side for side in _unbroken_delay_limits(found) if side.term.chain is None):
         for reader in scope.outages.reads.named("group" if side.term.kinds == ("group",) else "client", side.term.name):
             certain = (*skips_among(skips.certain, reader), *skips_by_reset(scope.outages, reader))
             if skip := _first_in_scope(certain, check, found.evaluator.moments):
@@ -394,6 +427,7 @@ DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     unseen_rebalances,
     no_records,
     given_up_send,
+    dropped_record,
     skipped_record,
     running_timer,
     uncertain_outage,

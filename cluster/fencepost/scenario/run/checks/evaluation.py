@@ -19,6 +19,7 @@ from fencepost.analysis.invariants.invariant_set import InvariantSet
 from fencepost.analysis.invariants.registry import INVARIANTS, white_box_of
 from fencepost.analysis.moments.near_miss import near_miss
 from fencepost.analysis.outages.outage import CLIENT_KINDS
+from fencepost.analysis.outages.queries.chains import ChainWaits
 from fencepost.analysis.outages.queries.degradation import client_services
 from fencepost.analysis.outages.queries.delays import delays_of
 from fencepost.analysis.outages.queries.explanation import Explanation
@@ -195,6 +196,7 @@ class Evaluation:
         self.bindings: dict[str, tuple[str, ...]] = {}
         scope = Scope(view, self.bindings, acknowledgements=self.ledger.acknowledgements, clients=self.ledger.clients)
         self.outages = scope.outages = OutageTracker(self.invariants.model, is_traced=sees_inside)
+        scope.chains = ChainWaits(self.invariants.trace, self.outages)
         self.observer = Observer(self.invariants, scope)
         self.checks: list[PlannedCheck] = []
         self.watches: dict[str, Watch] = {}
@@ -247,7 +249,7 @@ class Evaluation:
         if check.invariant is not None and check.invariant not in self.invariants.by_name:
             if self._sees(INVARIANTS[check.invariant]):
                 self.observer.consult(INVARIANTS[check.invariant]())
-        elif check.expression is not None and check.kind != "finally":
+        elif check.expression is not None and check.kind != "finally" and not check.expression.covers_scope:
             self.watches[check.id] = watch_for(check, now_us)
             self.observer.watch(self.watches[check.id])
 

@@ -98,7 +98,7 @@ def untried_client(check: PlannedCheck, tracker: OutageTracker, unfinished_produ
     running = [name for name in unfinished_producers if name not in tracker.faulted_clients]
     fed_topics = {producer.topic for name in running for producer in tracker.sends.named(name)}
     for term in check.expression.terms:
-        kind, name = term.subject_kind, term.subject
+        kind, name = "client" if term.chain else term.subject_kind, term.subject
         if kind not in ("client", "group"):
             continue
         readers = tracker.reads.named(kind, name)

@@ -140,7 +140,9 @@ class OpenChecks:
         terms = [side.term for side in condition.sensitivities]
         if condition.counts_progress and len(terms) > 1:  # either count may yet rise without the other
             return [wait for wait in waits if any(term.depends_on(wait, self._scope.view) for term in terms)]
-        if watch is None:  # the healing may yet make a count true
+        if condition.covers_scope:  # later records can change it either way
+            holds = True
+        elif watch is None:  # the healing may yet make a count true
             holds = condition.counts_progress or condition.lacks_waits(self._scope) or condition.is_true(self._scope)
         elif check.kind == "eventually":
             holds = watch.first_true_us is not None

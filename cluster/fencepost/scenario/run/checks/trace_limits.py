@@ -111,7 +111,8 @@ def _needs_nodes(check: PlannedCheck) -> bool:
 
 def _reads_consumers_waits(check: PlannedCheck, traced: Evaluation) -> bool:
     terms = () if check.expression is None else check.expression.terms
-    return any(traced.outages.reads.named(term.subject_kind, term.subject) for term in terms if term.subject_kind)
+    of_waits = (term for term in terms if term.subject_kind)
+    return any(term.chain or traced.outages.reads.named(term.subject_kind, term.subject) for term in of_waits)
 
 
 def _gaps_affecting(check: PlannedCheck, traced: Evaluation, gaps: Sequence[TraceGap]) -> list[TraceGap]:

@@ -230,6 +230,8 @@ class CheckEvaluator:
         """
         assert check.expression is not None
         scope.now_us = self.evidence.time_us
+        if watch is None and check.moments:
+            return self._of_whole_scope(check, scope, totals)
         result = None if watch is None else self.of_watch(check, watch)
         if result is not None and result.outcome == "unknown" and self.missing_moment(check):
             return result
@@ -239,6 +241,14 @@ class CheckEvaluator:
             if result is None or not check.moments or final.outcome != "holds":
                 result = final
         return result
+
+    def _of_whole_scope(self, check: PlannedCheck, scope: Scope, totals: Mapping[str, Invariant]) -> CheckResult:
+        """Evaluate a condition that is not watched on the final lengths of the waits in its time window."""
+        if missing := self.missing_moment(check):
+            return _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
+        result = self.at_end(check, scope, totals)
+        is_unproven = result.outcome == "holds" and self._is_cut_short(check)
+        return _result(check, "unknown", _CUT_SHORT) if is_unproven else result
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         """Evaluate `always` or `never`. One wrong value violates it, but it holds only if its window was watched."""

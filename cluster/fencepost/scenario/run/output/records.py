@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple, TypedDict
+from collections.abc import Iterator
+from functools import cache
+from typing import TypedDict
 
-from fencepost.analysis.clients.activity import Clients
-from fencepost.analysis.clients.model import Delivery, Send
+from fencepost.analysis.clients.journeys import Journeys, reachable_topics
+from fencepost.analysis.clients.model import Send
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
-from fencepost.base.own_clients import READER
-from fencepost.base.trace.events import Traced
 from fencepost.scenario.run.phases.runner import Run
 
 
@@ -30,27 +29,21 @@ class RecordRow(TypedDict):
     error: str
     outcome: str
     copies: int
+    arrived_s: float | None
 
 
 RECORD_COLUMNS = tuple(RecordRow.__annotations__)
 
 
-class _Activity(NamedTuple):
-    """The sends, and by partition and value: when a record was first read, and where the final read found it."""
-
-    sends: list[Send]
-    first_read_us: dict[tuple[TopicPartition, str], int]
-    final_offsets: dict[tuple[TopicPartition, str], set[int]]
-
-
 def records_of(run: Run) -> Iterator[RecordRow]:
     """Yield the records in the order in which they were sent, apart from probes."""
-    clock, activity = RunClock.of(run.trace), _activity(run.trace)
-    for send in activity.sends:
+    clock, journeys = RunClock.of(run.trace), Journeys(run.trace)
+    ends = _ChainEnds(journeys)
+    for send in journeys.sends:
         if (record := send.record) is None or send.is_probe:
             continue
-        identity = send.partition, record.value
-        stored_at, read_us = activity.final_offsets.get(identity, set()), activity.first_read_us.get(identity)
+        stored_at = journeys.final_offsets.get(record.value, set())
+        read_us, arrived_us = journeys.first_read_us.get(record.value), ends.arrived_us(send)
         yield RecordRow(
             client=send.producer.name,
             topic=record.topic,
@@ -63,24 +56,41 @@ def records_of(run: Run) -> Iterator[RecordRow]:
             read_s=None if read_us is None else clock.seconds(read_us),
             send=send.outcome or "pending",
             error=send.error,
-            outcome=run.unread_outcomes.get(identity, "stored" if stored_at else "unknown"),
+            outcome=run.unread_outcomes.get((send.partition, record.value), "stored" if stored_at else "unknown"),
             copies=len(stored_at),
+            arrived_s=None if arrived_us is None else clock.seconds(arrived_us),
         )
 
 
-def _activity(trace: Sequence[Traced]) -> _Activity:
-    activity = _Activity([], {}, {})
+class _ChainEnds:
+    """The groups and consumers at which chains end, which are those that write nothing."""
 
-    def on_delivered(delivery: Delivery) -> None:
-        if (record := delivery.record) is None:
-            return
-        if record.final:
-            activity.final_offsets.setdefault((delivery.partition, record.value), set()).add(record.offset)
-        elif delivery.consumer.name != READER:
-            activity.first_read_us.setdefault((delivery.partition, record.value), delivery.time_us)
+    def __init__(self, journeys: Journeys) -> None:
+        self._journeys = journeys
+        readers = {name: workload for name, workload in journeys.workloads.items() if workload.reads}
+        self._copiers = {name for name, workload in readers.items() if workload.writes}
+        self._links = {(topic, readers[name].writes) for name in self._copiers for topic in readers[name].read_topics}
+        self._ends = {name: workload for name, workload in readers.items() if not workload.writes}
+        self._awaited = cache(self._ends_of)
 
-    clients = Clients()
-    clients.on.called.append(activity.sends.append)
-    clients.on.delivered.append(on_delivered)
-    clients.follow(trace)
-    return activity
+    def arrived_us(self, send: Send) -> int | None:
+        """Return when every end had first processed a record or a copy of it, or None unless all of them have."""
+        first_us: dict[str, int] = {}
+        for time_us, reader, _ in self._journeys.arrivals(send, self._copiers, self._ends):
+            end = self._ends[reader].group or reader
+            first_us[end] = min(time_us, first_us.get(end, time_us))
+        awaited = self._awaited(send.partition)
+        return max(map(first_us.__getitem__, awaited), default=None) if awaited <= first_us.keys() else None
+
+    def _ends_of(self, key: TopicPartition) -> set[str]:
+        """Return the ends of a partition's chains. If its topic is copied, a reader on the way is no end."""
+        topics = reachable_topics([key.topic], self._links)
+        copied = {topic for topic, _ in self._links}
+        read = topics.intersection(topic for end in self._ends.values() for topic in end.read_topics)
+        last = read - copied or read
+        return {
+            end.group or name
+            for name, end in self._ends.items()
+            if last.intersection(end.read_topics)
+            if key.topic not in end.read_topics or end.partition in (-1, key.partition)
+        }
