@@ -19,11 +19,15 @@ duration: 12s
 cluster:
   brokers: 1
   controllers: 1
-  config: {offsets.topic.num.partitions: 1, transaction.state.log.num.partitions: 1, group.initial.rebalance.delay.ms: 0}
-  topics: {scans: {}, events: {}, other: {}}
+  config: {offsets.topic.num.partitions: 1, transaction.state.log.num.partitions: 1}
+  topics: {scans: {}, events: {}}
 clients:
   gateway: {produce: scans, rate: 2/s}
-  router: {consume: scans, to: events, committed: end, config: {session.timeout.ms: 6000, auto.commit.interval.ms: 1000}}
+  router:
+    consume: scans
+    to: events
+    committed: end
+    config: {session.timeout.ms: 6000, auto.commit.interval.ms: 1000}
   tracker: {consume: events, group: tracker, committed: end}
 """
 WHOLE = "gateway -> group:tracker"
@@ -79,6 +83,22 @@ def test_account_names_a_config_under_its_prefix() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("library", ["java", "librdkafka"])
+@pytest.mark.extended_except("java")
+def test_account_tells_the_connections_of_a_copier_apart(library: str) -> None:
+    timeout = "request.timeout.ms" if library == "java" else "socket.timeout.ms"
+    topics = "{scans: {replicas: [[b1, b3]]}, events: {replicas: [[b2, b1]]}}"
+    overrides = "cluster/brokers=3", f"cluster/topics={topics}", "steps=[{at: 1s, isolate: b2}]", "duration=4s"
+    overrides += ("clients/tracker/config/request.timeout.ms=2000",)
+    router = f"clients/router={{library: {library}, config: {{producer.{timeout}: 20000, consumer.{timeout}: 15000}}}}"
+    run, _ = run_with(*overrides, router, checks=(f"delay({WHOLE}) < 5s",))
+    account = run.result.accounts[0]
+    of_router = {str(config) for part in account.parts for config in part.configs if config.owner == "router"}
+    assert {config for config in of_router if timeout in config} == {f"producer.{timeout}=20000"}
+    assert account.unexplained_s < 1
+
+
+@pytest.mark.thorough
 def test_record_that_never_arrives_breaks_any_percentile_of_a_scope_that_has_its_loss() -> None:
     late = {"always": f"delay({WHOLE}, p50) < 60s", "between": ["11s", "end"]}
     limits = f"delay({WHOLE}) < 60s", f"delay({WHOLE}, p1) < 60s", late
@@ -90,21 +110,33 @@ def test_record_that_never_arrives_breaks_any_percentile_of_a_scope_that_has_its
     assert None in [row["arrived_s"] for row in records_of(run) if row["client"] == "gateway"]
 
 
+ABORTING = (
+    "clients/gateway={transactional-id: t, transaction: 1s, abort-every: 2}",
+    "clients/router/config/isolation.level=read_committed",
+)
+KILLED_PRODUCER = ("steps=[{at: 1s, hold: gateway -> b1, apis: [Produce], for: 2s}, {at: 2s, kill: gateway, for: 2s}]",)
+EXPIRING = (
+    "clients/gateway/config={delivery.timeout.ms: 1500, request.timeout.ms: 1000}",
+    f"steps=[{HELD.replace('router', 'gateway')}]",
+)
+SHARED = (
+    "clients/tracker={group: null, committed: null, share-group: tracker, release: 30%}",
+    "cluster/config={group.share.auto.offset.reset: earliest, share.coordinator.state.topic.num.partitions: 1}",
+)
+ENDINGS = {
+    "aborted": (ABORTING, "holds", ""),
+    "killed-producer": (KILLED_PRODUCER, "holds", ""),
+    "late-reader": (("clients/tracker={committed: null, starts: 2s}",), "violated", "auto.offset.reset=latest"),
+    "given-up": (EXPIRING, "violated", "gave up"),
+    "dead": (("steps=[{at: 1s, kill: router}]",), "violated", ""),
+    "cut-short": (("steps=[{at: 1s, kill: router}]", "overtime=false"), "unknown", "still waiting"),
+    "no-reader": (("clients/tracker={joins-later: true}",), "unknown", "still on their way"),
+    "share-group": (SHARED, "holds", ""),
+}
+
+
 @pytest.mark.thorough
-@pytest.mark.parametrize(
-    ("overrides", "outcome", "detail"),
-    [
-        (("clients/gateway={transactional-id: t, transaction: 1s, abort-every: 2}", "clients/router/config/isolation.level=read_committed"), "holds", ""),
-        (("steps=[{at: 1s, hold: gateway -> b1, apis: [Produce], for: 2s}, {at: 2s, kill: gateway, for: 2s}]",), "holds", ""),
-        (("clients/tracker={committed: null, starts: 2s}",), "violated", "auto.offset.reset=latest"),
-        (("clients/gateway/config={delivery.timeout.ms: 1500, request.timeout.ms: 1000}", f"steps=[{HELD.replace('router', 'gateway')}]"), "violated", "gave up"),
-        (("steps=[{at: 1s, kill: router}]",), "violated", ""),
-        (("steps=[{at: 1s, kill: router}]", "overtime=false"), "unknown", "still waiting"),
-        (("clients/tracker={joins-later: true}",), "unknown", "still on their way"),
-        (("clients/tracker={group: null, committed: null, share-group: tracker, release: 30%}", "cluster/config={group.share.auto.offset.reset: earliest, share.coordinator.state.topic.num.partitions: 1}"), "holds", ""),
-    ],
-    ids=["aborted", "killed-producer", "late-reader", "given-up", "dead", "cut-short", "no-reader", "share-group"],
-)  # fmt: skip
+@pytest.mark.parametrize(("overrides", "outcome", "detail"), ENDINGS.values(), ids=ENDINGS)
 @pytest.mark.extended_except("aborted|given-up")
 def test_only_records_that_should_arrive_decide_a_chain(overrides: tuple[str, ...], outcome: str, detail: str) -> None:
     _, (check,) = run_with("duration=6s", *overrides, checks=(f"delay({WHOLE}) < 30s",))

@@ -292,7 +292,8 @@ class ReadWait:
         run = self._run
         if self._members is None or (owner := self._members.owner(now)) is None:
             return None
-        finished = now.last(run.of(events.RecordConsumed, node=reader))
+        awaits_copies = run.workload(reader, now.time_us).awaits_copies  # then it commits after their outcomes
+        finished = now.last(run.of(events.RecordAcknowledged if awaits_copies else events.RecordConsumed, node=reader))
         finished_us = finished.time_us if finished else 0
         blocks = [one for one in run.of(WorkloadBlocked, node=reader) if one.event.what == COMMIT]
         block = Now(finished_us, 0).next(blocks)

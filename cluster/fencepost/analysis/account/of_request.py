@@ -25,6 +25,8 @@ _DOUBLINGS_MAX = 20
 _SLACK_US = 250_000
 """For the jitter of a timer, and the requests that follow it."""
 _OF_TRANSACTIONS = ("InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn")
+_OF_PRODUCERS = ("Produce",)
+_OF_CONSUMERS = ("Fetch", "ListOffsets", "OffsetForLeaderEpoch")
 _TIMEOUT_KINDS = {CONNECT: "connect-timeout", HANDSHAKE: "handshake-timeout", REQUEST: "request-timeout"}
 _RETRIABLE = frozenset(code.name for code in RETRIABLE)
 _RETRIED = _RETRIABLE | {"OUT_OF_ORDER_SEQUENCE_NUMBER"}
@@ -52,6 +54,13 @@ class Requests:
         self._failures = self._run.of(ConnectionFailed, node=client)
         if partition.key.topic != OFFSETS_TOPIC:
             self._failures = [one for one in self._failures if not one.event.is_to_coordinator]
+        workload = self._run.workload(client, since_us)
+        is_write = partition.key.topic == workload.writes
+        side = "producer" if is_write else "consumer"
+        self._request_timeout = self._run.configs_of_side(client, side, "request.timeout.ms")
+        if workload.reads and workload.writes:  # a copier's producer and consumer have connections of their own
+            of_other_side = _OF_PRODUCERS if partition.key.topic in workload.read_topics else _OF_CONSUMERS
+            self._failures = [one for one in self._failures if one.event.timed_out not in of_other_side]
         self._timeouts = [one for one in self._failures if one.event.limit and one.event.broker >= 0]
         responses = self._run.of(ProduceCompleted, RecordsFetched, client=client)
         recent = between(responses, since_us - _BACKOFF_US, maxsize)
@@ -130,7 +139,7 @@ class Requests:
         causes = self._silence(now, leader) if leader and partition.away(now, leader) else []
         if not causes or not now.is_before(self._expiry_us(now, leader)):
             return None
-        configs = self._run.client_configs(self._client, "request.timeout.ms")
+        configs = self._request_timeout
         reason = Reason("silent-leader", self._client, (leader,), partition.names, configs, evidence=causes[0].evidence)
         return reason.because(causes[:1])
 
@@ -144,8 +153,8 @@ class Requests:
 
     def _expiry_us(self, now: Now, broker: str) -> int:
         """Return until when the client awaits a response. If its timeout is unknown, only a late error shows that."""
-        if timeout_us := self._run.client_us(self._client, "request.timeout.ms"):
-            return self._since_us + timeout_us
+        if self._request_timeout:
+            return self._since_us + round(1000 * float(self._request_timeout[0].value))
         response = now.next(self._errors)
         return response.time_us if response and response.node == broker else 0
 
@@ -193,7 +202,7 @@ class Requests:
         kind, configs = _TIMEOUT_KINDS[event.phase], reported_configs(self._client, event.limit)
         if configs == run.client_configs(self._client, "delivery.timeout.ms"):
             # librdkafka ends a request when its oldest record expires. Only an earlier timeout would have saved that.
-            kind, configs = "expiring-request", run.client_configs(self._client, "request.timeout.ms")
+            kind, configs = "expiring-request", self._request_timeout
         reason = Reason(kind, self._client, (broker,), configs=configs, detail=event.timed_out, evidence=(failure,))
         return reason.because(causes_of(failure))
 
@@ -226,7 +235,7 @@ class Requests:
 
     def _former_leader_wait(self, now: Now) -> Reason | None:
         """A client that has sent a request to a silent leader does not look for the next one."""
-        run, partition = self._run, self._partition
+        partition = self._partition
         election = partition.last_election(now)
         if election is None:
             return None
@@ -240,7 +249,7 @@ class Requests:
             return None
         if self.is_served_since(now, election.time_us) or not now.is_before(self._expiry_us(now, former)):
             return None
-        configs = run.client_configs(self._client, "request.timeout.ms")
+        configs = self._request_timeout
         reason = Reason("former-leader", self._client, (former,), partition.names, configs, evidence=(election,))
         return reason.because(causes, partition.why_unaware(now, former), [partition.election_event(election)])
 

@@ -7,6 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
+from msgspec import structs
+
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.chain import event_links, link_of
 from fencepost.analysis.account.harm import Harm, HarmKind
@@ -218,7 +220,7 @@ def _joined(stretches: list[_Part]) -> list[_Part]:
 
 def _meanwhile_link(run: IndexedRun, wait: _Part) -> Link:
     link, length_s = link_of(run, wait.reason, wait.start_us), round(wait.length_us / US_PER_SECOND, 3)
-    text = meanwhile_sentence(wait.reason, length_s)
+    text = meanwhile_sentence(structs.replace(wait.reason, configs=link.configs), length_s)
     return replace(link, text=text, meanwhile_s=length_s, steps=faults.steps_of(wait.causes))
 
 

@@ -163,6 +163,11 @@ class IndexedRun:
         known = self._client_configs[client]
         return tuple(known[name] for name in names if name in known)
 
+    def configs_of_side(self, client: str, side: str, *names: str) -> tuple[Config, ...]:
+        """Return some configs of a client's `producer` or `consumer`. A copier may state other values for each."""
+        shared = self.client_configs(client, *names)
+        return tuple(self._client_configs[client].get(f"{side}.{config.name}", config) for config in shared)
+
     def as_stated(self, config: Config) -> Config:
         """Return a copier's config with the prefix under which it has that value, as in `producer.linger.ms`."""
         stated = self.workload(config.owner, self.zero_us).configs

@@ -12,7 +12,7 @@ from fencepost.base.trace.waits import WorkloadBlocked, WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
-from fencepost.scenario.language.keys.client_configs import accepted_configs
+from fencepost.scenario.language.keys.client_configs import accepted_configs, prefixes_for
 from fencepost.scenario.language.keys.clients import Client, split_prefix
 from fencepost.scenario.language.keys.library_configs import counterpart, spelling, value_in_effect
 
@@ -38,6 +38,7 @@ def started(name: str, client: Client) -> WorkloadStarted:
     fetch_wait_ms = int(_stated(client, "fetch.max.wait.ms") or 500) if int(config.get("fetch.min.bytes", 1)) > 1 else 0
     linger_us = round(float(_stated(client, "linger.ms") or 0) * 1000)
     copy_us = 2 * (round(US_PER_SECOND / client.rate) + linger_us) if copier else 0
+    prefixed = {name: value for name, value in client.config.items() if split_prefix(name)[0]}
     return WorkloadStarted(
         writes=client.writes or "",
         reads=",".join(client.read_topics),
@@ -51,9 +52,19 @@ def started(name: str, client: Client) -> WorkloadStarted:
         rate=float(client.rate) if client.produce and not client.has_max_rate else 0.0,
         count=client.count or 0,
         work_us=client.work,
-        configs=tuple(f"{name}={value}" for name, value in _timing_configs(client).items()),
-        config_names=tuple(f"{java}={own}" for java, own in _librdkafka_names(client).items() if own != java),
+        configs=tuple(f"{name}={value}" for name, value in (_timing_configs(_common(client)) | prefixed).items()),
+        config_names=tuple(f"{java}={own}" for java, own in _librdkafka_names(_common(client)).items() if own != java),
     )
+
+
+def _common(client: Client) -> Client:
+    """Return a client without the values that a prefix gives to one of two sides which both have the config."""
+    config = dict(client.config)
+    for stated in client.config:
+        prefix, name = split_prefix(stated)
+        if prefix and len(prefixes_for(client.library, name)) > 1:
+            del config[stated]
+    return client.model_copy(update={"config": config})
 
 
 def _stated(client: Client, java_name: str) -> str | None:
@@ -82,7 +93,6 @@ def _timing_configs(client: Client) -> dict[str, object]:
     stated: dict[str, object] = {name: value for name, value in client.merged_config.items() if name in _TIMING_CONFIGS}
     if client.library == "librdkafka":
         stated = {name: client.librdkafka.text(name) for name in _librdkafka_names(client).values()}
-    stated |= {name: value for name, value in client.config.items() if split_prefix(name)[0]}
     if client.is_plain_copier:
         stated |= _copy_configs(client)
     if client.transaction:
