@@ -9,6 +9,7 @@ from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionDecided
 from fencepost.client.producer.murmur2 import key_hash
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+from fencepost.scenario.explore.budget import guarantees_of
 from fencepost.scenario.language.planning.planner import standard_failures
 
 ROUTER = """
@@ -125,6 +126,10 @@ def test_lagging_output_loses_copies_with_acks_1_although_the_input_has_the_same
     assert "acks=1" in causes(run)
     assert variant in [case.name for case in standard_failures(read_document(ROUTER), overrides).spare_cases]
     assert "kept" not in violated(run_with(*overrides, variant=variant))
+
+
+def test_explore_does_not_expect_exactly_once_without_transactions() -> None:
+    assert not guarantees_of(make_plan(read_document(ROUTER))).copies
 
 
 def test_prefix_gives_a_config_to_one_side() -> None:

@@ -164,6 +164,7 @@ def strongest_guarantees(plan: Plan) -> Guarantees:
     has_groups = any(client.group is not None for client in clients)
     has_shares = any(client.share_group is not None for client in clients)
     has_transactions = any(client.is_transactional for client in clients)
+    copiers = [client for client in clients if client.to is not None]
     is_compacted = any(name in compacted_topics(plan.cluster) for name in _topics_in_use(plan))
     return Guarantees(
         no_lost_acks=True,
@@ -171,7 +172,7 @@ def strongest_guarantees(plan: Plan) -> Guarantees:
         losses_max=0,
         has_groups=has_groups,
         has_transactions=has_transactions,
-        copies=any(client.read_topics and client.writes for client in clients),
+        copies=bool(copiers) and all(client.is_transactional for client in copiers),
         keeps_offsets=has_groups,
         keeps_transactions=has_transactions,
         keeps_latest_values=is_compacted,
