@@ -9,13 +9,19 @@ from typing import NamedTuple
 from fencepost.analysis.clients.activity import Clients
 from fencepost.analysis.clients.copy_names import original_name
 from fencepost.analysis.clients.model import Delivery, Send
+from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import READER
 from fencepost.base.trace.events import RecordConsumed, Traced
 from fencepost.base.trace.selection import select
+from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.trace.waits import WorkloadStarted
 
 Path = tuple[Send, ...]
 """The send of a record, followed by the send of a copy of it for each copier on its way."""
+
+
+_Identity = tuple[TopicPartition, str]
+"""A record's name alone is not enough, because a user's program may copy it to another topic."""
 
 
 class Arrival(NamedTuple):
@@ -45,10 +51,8 @@ class Journeys:
 
     def __init__(self, trace: Sequence[Traced]) -> None:
         self.sends: list[Send] = []
-        self.final_offsets: defaultdict[str, set[int]] = defaultdict(set)
-        """By name: where the final read found a record."""
-        self.first_read_us: dict[str, int] = {}
-        """By name: when a consumer outside a share group first processed a record."""
+        self._final_offsets: defaultdict[_Identity, set[int]] = defaultdict(set)
+        self._first_read_us: dict[_Identity, int] = {}
         self.read_back: set[str] = set()
         """The topics in which the final read found any record."""
         self._copies: defaultdict[str, list[Send]] = defaultdict(list)
@@ -60,6 +64,14 @@ class Journeys:
         clients.on.ended.append(self._on_ended)
         clients.on.delivered.append(self._on_delivered)
         clients.follow(trace)
+
+    def final_offsets(self, send: Send) -> set[int]:
+        """Return where the final read found a record."""
+        return self._final_offsets.get((send.partition, name_of(send)), set())
+
+    def first_read_us(self, send: Send) -> int | None:
+        """Return when a consumer outside a share group first processed a record."""
+        return self._first_read_us.get((send.partition, name_of(send)))
 
     def paths(self, origin: Send, copiers: Collection[str]) -> Iterator[Path]:
         """Yield the path of a record, and of each copy that some copiers have tried to make of it, shortest first."""
@@ -90,13 +102,13 @@ class Journeys:
         return original_name(send.record.value) if send.record and workload and workload.reads else None
 
     def _on_delivered(self, delivery: Delivery) -> None:
-        if delivery.consumer.source != "workload" or delivery.traced is None or delivery.acknowledgement == "release":
+        event = None if delivery.traced is None else delivery.traced.event
+        if not isinstance(event, RecordConsumed | ShareRecordProcessed) or delivery.acknowledgement == "release":
             return
-        event = delivery.traced.event
         if isinstance(event, RecordConsumed) and event.final:
-            self.final_offsets[event.value].add(event.offset)
+            self._final_offsets[delivery.partition, event.value].add(event.offset)
             self.read_back.add(event.topic)
         elif delivery.consumer.name != READER:
             self._reads[event.value].append((delivery.time_us, delivery.consumer.name))
             if not delivery.share_group:
-                self.first_read_us.setdefault(event.value, delivery.time_us)
+                self._first_read_us.setdefault((delivery.partition, event.value), delivery.time_us)

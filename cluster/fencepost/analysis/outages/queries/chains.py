@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from operator import attrgetter
 from typing import Literal, NamedTuple
 
-from fencepost.analysis.clients.journeys import Journeys, Path, name_of
+from fencepost.analysis.clients.journeys import Journeys, Path
 from fencepost.analysis.clients.model import Send
 from fencepost.analysis.outages.queries.limits import Longest, nearest_rank
 from fencepost.analysis.outages.thresholds import OUTAGE_US
@@ -104,7 +104,7 @@ class ChainWaits:
 
     def last_stored(self, wait: ChainWait) -> Send:
         """Return the furthest record on a path that the final read found, or else its origin."""
-        stored = (send for send in reversed(wait.path) if name_of(send) in self.journeys.final_offsets)
+        stored = (send for send in reversed(wait.path) if self.journeys.final_offsets(send))
         return next(stored, wait.path[0])
 
     def late_reader(self, chain: Chain, send: Send) -> Reader | None:
@@ -159,7 +159,7 @@ class _Measurement:
     def _offsets(self, send: Send) -> set[int]:
         """Return where the log has a record. Until the final read, that is where a client last saw it."""
         if send.partition.topic in self._journeys.read_back:
-            return self._journeys.final_offsets.get(name_of(send), set())
+            return self._journeys.final_offsets(send)
         return {send.offset} if send.offset >= 0 else set()
 
     def _next_readers(self, send: Send) -> list[Reader]:

@@ -770,15 +770,18 @@ class _Parser:
         return argument
 
     def _one_name(self, function: str, argument: str) -> str:
-        """Return the name of a group or a client. With a comma, it needs quotes unless a built-in client has it."""
-        if len(split_outside_brackets(argument)) > 1 and not self._is_built_in_group(argument):
+        """Return the name of a group or a client."""
+        if not self._is_one_name(argument):
             raise SelectorError(
                 f"{self.text!r}: {function}() takes one name. If that has a comma, put it in double quotes"
             )
         return name_in(argument)
 
-    def _is_built_in_group(self, name: str) -> bool:
-        return any(route.group == name for route in self.vocabulary.routes.values())
+    def _is_one_name(self, text: str) -> bool:
+        """A comma before a space or a percentile begins another argument, unless a built-in group has that name."""
+        _, *further = split_outside_brackets(text)
+        is_list = bool(further) and (", " in text or parse_quantile(further[-1]) is not None)
+        return not is_list or any(route.group == text for route in self.vocabulary.routes.values())
 
     def _of_program(self, function: str, name: str) -> _Operand:
         if name not in self.vocabulary.programs:
@@ -812,7 +815,7 @@ class _Parser:
         return None if is_built_in else whole_history
 
     def _delay(self, argument: str) -> _Operand:
-        if argument.startswith("group:") and self._is_built_in_group(argument.removeprefix("group:")):
+        if argument.startswith("group:") and self._is_one_name(argument.removeprefix("group:")):
             ends, options = [argument], []
         else:
             subject, *options = split_outside_brackets(argument)

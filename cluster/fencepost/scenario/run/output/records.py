@@ -42,8 +42,8 @@ def records_of(run: Run) -> Iterator[RecordRow]:
     for send in journeys.sends:
         if (record := send.record) is None or send.is_probe:
             continue
-        stored_at = journeys.final_offsets.get(record.value, set())
-        read_us, arrived_us = journeys.first_read_us.get(record.value), ends.arrived_us(send)
+        stored_at = journeys.final_offsets(send)
+        read_us, arrived_us = journeys.first_read_us(send), ends.arrived_us(send)
         yield RecordRow(
             client=send.producer.name,
             topic=record.topic,
