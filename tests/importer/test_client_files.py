@@ -52,6 +52,11 @@ def test_dotnet_file_settles_its_library(clients):
     ]
 
 
+def test_dotnet_file_with_only_an_address_settles_its_library(clients):
+    text = '{"Kafka": {"BootstrapServers": "k:9092"}}'
+    assert clients("appsettings.json", text) == [("librdkafka", "all", {}), ("librdkafka", "read", {})]
+
+
 def test_spring_file_settles_its_library(clients):
     text = "services: {a: b}\nspring:\n  kafka:\n    producer: {acks: '${ACKS:1}', batch-size: 1KB}"
     assert clients("application.yml", text, library="librdkafka") == [("java", 1, {"batch.size": "1024"})]

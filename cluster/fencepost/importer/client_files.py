@@ -100,7 +100,7 @@ def _sides(reading: Reading, inventory: Inventory) -> Collection[Side]:
         return SIDES
     if reading.group and (named != {"producer"} or reading.library == "java"):
         evident.add("consumer")
-    return [side for side in SIDES if side in named | evident] or (SIDES if stated else ())
+    return [side for side in SIDES if side in named | evident] or (SIDES if stated or reading.library else ())
 
 
 def _config(inventory: Inventory, reading: Reading, side: Side) -> dict[str, str]:

@@ -45,9 +45,9 @@ def import_cluster(
 ) -> None:
     """Print a scenario that models your own Kafka cluster.
 
-    Reads the output of kafka-topics --describe, server.properties, producer and consumer properties, resources of
-    Strimzi or Confluent for Kubernetes, rendered Helm charts, Terraform and Compose files. Standard error lists what
-    the command assumed, did not understand or left out. Secrets are never copied.
+    Reads the output of kafka-topics --describe, server.properties, your clients' files (also Spring Boot's and .NET's),
+    resources of Strimzi or Confluent for Kubernetes, rendered Helm charts, Terraform and Compose files. Standard error
+    lists what the command assumed, did not understand or left out. Secrets are never copied.
     """
     from fencepost.importer.files import read_files
     from fencepost.importer.generator import generate_scenario

@@ -48,6 +48,12 @@ def test_listener_commits_after_the_work_unless_the_file_says_otherwise(app):
     assert app("consumer", properties("properties.enable.auto.commit=true")).client.commits_automatically
 
 
+def test_copier_says_that_its_listener_must_wait_for_the_sends(app):
+    files = properties("producer.acks=all")
+    assert "your listener must" in app("copier", files).warnings
+    assert app("copier", files, {"commit": "after"}).warnings == ""
+
+
 def test_properties_of_a_side_win_over_typed_ones_which_win_over_common_ones(app):
     own, typed, common = "producer.properties.retries=3", "producer.retries=2", "properties.retries=1"
     assert app("producer", properties(own, typed, common)).config == {"retries": "3"}

@@ -54,8 +54,18 @@ def file_warnings(document: Document, scenario: Scenario) -> Iterator[str]:
             if (origin := files.origin(setting, value)) is not None and origin.variables:
                 variables = " and ".join(f"${{{variable}}}" for variable in origin.variables)
                 yield f"{name} has {setting}={value}, from the default of {variables} in {origin.place.file}"
+        client = scenario.clients[name]
+        if client.commits_after_sends and "commit" not in client.model_fields_set and _is_from_spring(files):
+            yield (
+                f"{name} commits only when its sends are acknowledged. Spring's container does not wait for them, "
+                "so your listener must. If it does, write commit: after"
+            )
         if files.not_used:
             yield f"not used by {name}, from {', '.join(files.files)}: {'; '.join(files.not_used)}"
+
+
+def _is_from_spring(files: ClientFiles) -> bool:
+    return any(home.place.style.startswith("spring") for home in files.homes)
 
 
 def check_settled(files: ClientFiles, keys: Document, library: str) -> None:
