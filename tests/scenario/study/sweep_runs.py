@@ -4,6 +4,8 @@ from dataclasses import replace
 
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
+from fencepost.analysis.report.measured_checks import Explanation, MeasuredCheck
+from fencepost.analysis.report.result import Margin
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.study.answer.answering import answer_of
 from fencepost.scenario.study.answer.columns import with_sweep_columns
@@ -30,6 +32,26 @@ variants: {slower: {patch: {clients: {p1: {rate: 10/s}}}}}
 sweep: {vary: {rate: [5/s, 10/s]}, seeds: 2}
 """
 DOCUMENT = read_document(SHORT)
+FAILURES = read_document("""
+lab: v2
+name: two-kinds
+cluster: {controllers: 1, topics: {orders: {replicas: [[b1, b2, b3]]}}}
+clients: {shop: {produce: orders, rate: 2/s}}
+failures: [broker-crash, broker-silent]
+""")
+
+
+def limit(name, seconds, limit_s=10):
+    explanation = Explanation(f"Check {name} failed.", f"Cause of {name}.") if seconds > limit_s else None
+    term = Figure("checked_time", f"delay({name})")
+    return MeasuredCheck(
+        name, "violated" if explanation else "holds", explanation, Margin(seconds, limit_s, "s"), (term,)
+    )
+
+
+def outcome(verdict="as-expected", values=None, checks=(), combination=None, seed=1):
+    figures = Figures({LOST: 0} | (values or {}), frozenset(values or ()))
+    return Outcome(combination or Combination(None), seed, verdict, figures, checks)
 
 
 class Results(OutcomeSet):

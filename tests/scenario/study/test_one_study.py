@@ -11,18 +11,17 @@ from unittest.mock import MagicMock
 from xml.etree import ElementTree
 
 import pytest
-from tests.scenario.study.sweep_runs import DOCUMENT, Results, planned
+from tests.scenario.study.sweep_runs import DOCUMENT, FAILURES, Results, limit, outcome, planned
 
 from fencepost.analysis.report.figures.definitions import LOST, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures
-from fencepost.analysis.report.measured_checks import Explanation, MeasuredCheck
+from fencepost.analysis.report.measured_checks import MeasuredCheck
 from fencepost.analysis.report.result import Margin
 from fencepost.cli.runs import single_run
-from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.study import running
-from fencepost.scenario.study.combinations import Combination
 from fencepost.scenario.study.formats.markdown import markdown_summary
 from fencepost.scenario.study.formats.terminal import answer_lines
 from fencepost.scenario.study.outcome import Outcome, severity
@@ -33,26 +32,6 @@ from fencepost.scenario.study.variations import parse_variation
 
 WAIT = Figure("wait")
 LIMIT = "--set=expect=[{id: quick, finally: 'delay(p1) < 200ms'}]"
-FAILURES = read_document("""
-lab: v2
-name: two-kinds
-cluster: {controllers: 1, topics: {orders: {replicas: [[b1, b2, b3]]}}}
-clients: {shop: {produce: orders, rate: 2/s}}
-failures: [broker-crash, broker-silent]
-""")
-
-
-def limit(name, seconds, limit_s=10):
-    explanation = Explanation(f"Check {name} failed.", f"Cause of {name}.") if seconds > limit_s else None
-    term = Figure("checked_time", f"delay({name})")
-    return MeasuredCheck(
-        name, "violated" if explanation else "holds", explanation, Margin(seconds, limit_s, "s"), (term,)
-    )
-
-
-def outcome(verdict="as-expected", values=None, checks=(), combination=None, seed=1):
-    figures = Figures({LOST: 0} | (values or {}), frozenset(values or ()))
-    return Outcome(combination or Combination(None), seed, verdict, figures, checks)
 
 
 def test_ranking_is_by_verdict_then_loss_then_limits_then_harm_then_closeness():

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from fencepost.analysis.verdicts import VerdictWords
-from fencepost.analysis.wording import count
+from fencepost.analysis.wording import count, first_few
 from fencepost.base.plain_text import shown
 
 _ROWS_MAX = 30
@@ -62,6 +62,8 @@ class MarkdownSummary:
     reason: str
     basis: str
     command: str
+    preface: Sequence[str] = ()
+    """The items of a list above the tables."""
     tables: Sequence[SummaryTable] = ()
     failures: Sequence[Failure] = ()
     notes: Sequence[str] = ()
@@ -76,6 +78,7 @@ class MarkdownSummary:
         command = mask(self.command)
         blocks = [
             f"**{text(self.verdict.closing_line(self.reason))}** {text(self.basis)}".rstrip(),
+            "\n".join(f"- {text(item)}" for item in first_few(self.preface, _ROWS_MAX)),
             *("\n".join(_table_lines(table, text)) for table in self.tables if table.rows),
             "\n".join(_failure_lines(self.failures, text)),
             *map(text, self.notes),

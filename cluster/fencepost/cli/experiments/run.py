@@ -47,7 +47,7 @@ _SECTIONS = {
     "Arguments": ("file",),
     "Options": ("why", "override", "vary", "seed", "seeds", "variant", "all_variants", "on", "verbose", "ui"),
     "Output": ("as_json", "summary", "records", "report", "no_report"),
-    "Many runs": ("sweep", "as_csv", "jobs", "scheduler"),
+    "Many runs": ("sweep", "against", "as_csv", "jobs", "scheduler"),
     "Finding a cause": ("budget", "save_variants"),
     "Scenarios that run programs": ("allow_exec", "port"),
     "Containers and attached clusters": ("image", "name"),
@@ -100,6 +100,10 @@ def run(
         ),
     ] = None,
     sweep: Annotated[bool, typer.Option("--sweep", help="Run the sweep that the scenario states.")] = False,
+    against: Annotated[
+        Path | None,
+        typer.Option(metavar="BASE", help="Also run this scenario, and show each verdict and limit that differs."),
+    ] = None,
     as_csv: Annotated[bool, typer.Option("--csv", help="Print one CSV row for each of several runs.")] = False,
     records: Annotated[
         Path | None,
@@ -147,6 +151,14 @@ def run(
         (no_report and report is not None, "--report and --no-report are mutually exclusive."),
         (all_variants and variant is not None, "--variant and --all-variants are mutually exclusive."),
         (ui and no_report, "--ui needs a saved run: omit --no-report."),
+        (
+            against and (has_values or has_backends),
+            "--against compares two scenarios: omit --vary and --sweep, and use one backend.",
+        ),
+        (
+            against and (as_csv or as_json) and not summary,
+            "--csv and --json have only the scenario's runs: add --summary for the comparison.",
+        ),
         (why and as_csv, "--why prints no rows: omit --csv."),
         (why and seeds is not None and seeds < 3, "--why needs at least 3 seeds to tell an effect from chance."),
         (not why and (budget or save_variants), "--budget and --save-variants require --why."),
@@ -212,6 +224,11 @@ def run(
             file=file, image=image, kafka=kafka, bootstrap=bootstrap, command_config=command_config, cluster=name
         )
         study = replace(study, replay=partial(place.replay, plans))
+        base = None
+        if against is not None:
+            from fencepost.cli.runs.base_study import BaseStudy
+
+            base = BaseStudy.of(against, place, request, study)
         is_report_wanted = ui or report is not None
         has_report_by_default = has_values or not (study.is_sweep or as_csv)
         keep_existing_objects()
@@ -220,7 +237,7 @@ def run(
             study=study,
             place=place,
             workers=Workers(jobs, scheduler),
-            output=_output(request, study, as_json=as_json, as_csv=as_csv, verbose=verbose),
+            output=_output(request, study, as_json=as_json, as_csv=as_csv, verbose=verbose, has_base=base is not None),
             files=OutputFiles(
                 has_report=is_report_wanted or (has_report_by_default and not no_report),
                 folder=report,
@@ -230,6 +247,7 @@ def run(
                 variants=save_variants,
             ),
             explain=explain,
+            base=base,
         )
         code = command.run()
     except ScenarioError as error:
@@ -265,13 +283,17 @@ def _require_own_cluster(study: Study) -> None:
         require_backend(plan, backend, is_attached=True)
 
 
-def _output(request: StudyRequest, study: Study, *, as_json: bool, as_csv: bool, verbose: bool) -> StudyOutput:
+def _output(
+    request: StudyRequest, study: Study, *, as_json: bool, as_csv: bool, verbose: bool, has_base: bool
+) -> StudyOutput:
     """`--json` has a row for each run of a sweep, and the whole result of any other run."""
     from fencepost.cli.runs.study_output import FailuresOutput, ResultsOutput, RowsOutput, StudyOutput
 
     options: dict[str, Any] = {"study": study, "as_json": as_json and not as_csv, "verbose": verbose}
     if as_csv or (as_json and study.is_sweep):
         return RowsOutput(**options)
+    if has_base and not as_json:  # its answer begins with the settings that differ
+        return StudyOutput(**options)
     if len(study.backends) > 1:
         from fencepost.cli.runs.backends_output import BackendsOutput
 

@@ -35,7 +35,7 @@ class Place:
         command = replay_command(self.file, combination.backend, seed, combination.variant, combination.overrides)
         return f"{command} {shlex.join(self._options([combination.backend], plan))}".rstrip()
 
-    def command(self, request: StudyRequest, study: Study) -> str:
+    def command(self, request: StudyRequest, study: Study, base: Path | None = None) -> str:
         """Return the command that repeats a whole study."""
         words = ["fencepost", "run", str(self.file), "--on", ",".join(study.backends)]
         if not any(combination.seed_offset for combination in study.combinations):
@@ -46,6 +46,7 @@ class Place:
             words += ["--variant", request.variant]
         words += (word for override in request.overrides for word in ("--set", saved_override(override)))
         words += self._options(study.backends, study.plans[0])
+        words += [] if base is None else ["--against", str(base)]
         words += ["--sweep"] if request.has_stated_sweep else []
         for variation in study.variations[len(study.variations) - len(request.variations) :]:  # these have no secrets
             words += ["--vary", f"{variation.name}={','.join(variation.values)}"]

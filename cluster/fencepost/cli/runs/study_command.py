@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import typer
 
@@ -27,6 +28,9 @@ from fencepost.scenario.study.outcome import CRASHED, Outcome
 from fencepost.scenario.study.outcome_set import OutcomeSet
 from fencepost.scenario.study.running import Launch, Workers, run_study, simulate
 from fencepost.scenario.study.study import Study, StudyRequest
+
+if TYPE_CHECKING:
+    from fencepost.cli.runs.base_study import BaseStudy
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,6 +65,7 @@ class StudyCommand:
     output: StudyOutput
     files: OutputFiles
     explain: Callable[[Plan, RunResult, SavedRuns | None], None] | None = None
+    base: BaseStudy | None = None
     report: Path | None = field(default=None, init=False)
     _saved: SavedRuns | None = field(default=None, init=False)
 
@@ -169,6 +174,8 @@ class StudyCommand:
 
     def _finish(self, outcomes: OutcomeSet, *, is_interrupted: bool = False) -> Answer:
         answer = answer_of(outcomes)
+        if self.base is not None and not is_interrupted:
+            answer = self.base.compared(answer, self.place, self.workers)
         try:
             self.output.finish(answer, outcomes, self._saved)
             if self._saved is not None and self._saves_afterwards and not is_interrupted:
@@ -221,7 +228,8 @@ class StudyCommand:
         """Write the file of `--summary`, with the assumptions of an import."""
         from fencepost.scenario.study.formats.markdown import markdown_summary
 
-        summary, plans = markdown_summary(answer, self.place.command(self.request, self.study)), self.study.plans
+        command = self.place.command(self.request, self.study, self.base and self.base.file)
+        summary, plans = markdown_summary(answer, command), self.study.plans
         if imported := plans[0].scenario.imported:
             texts = (*imported.not_understood, *imported.assumptions)
             caveats = " ".join(f"{text.removesuffix('.')}." for text in texts)

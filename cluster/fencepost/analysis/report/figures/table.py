@@ -13,6 +13,7 @@ from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import (
     Figures,
     amounts_of,
+    has_lower_bound,
     in_order,
     values_of,
 )
@@ -27,6 +28,8 @@ class Row:
     verdict: str = ""
     reason: str = ""
     """The checks or errors that kept its runs from passing."""
+    was: Row | None = None
+    """The same row of a base. A cell that differs from it then has both values."""
 
     @property
     def verdict_with_reason(self) -> str:
@@ -63,8 +66,23 @@ class Row:
         """Whether a figure is harm in any run."""
         return any(figure in run.harmful for run in self.runs)
 
+    def has_changed(self, figure: Figure) -> bool:
+        """Whether a figure differs from that of `was` by more than timing would cause, or is of another sort."""
+        if self.was is None or not self.was.runs:
+            return False
+        extremes = [max(row.values(figure), default=0) for row in (self, self.was)]
+        return self._sort_of(figure) != self.was._sort_of(figure) or figure.differs(extremes)
+
+    def _sort_of(self, figure: Figure) -> tuple[bool, bool, bool]:
+        is_endless = any(figure in run.endless for run in self.runs)
+        return bool(self.values(figure)), has_lower_bound(figure, self.runs), is_endless
+
     def cell(self, figure: Figure, *, in_seconds: bool = False) -> str:
         """Return the range of a figure. `?` stands for unknown values, and `-` for nothing to measure."""
+        own = self._own_cell(figure, in_seconds)
+        return f"{self.was._own_cell(figure, in_seconds)} → {own}" if self.was and self.has_changed(figure) else own
+
+    def _own_cell(self, figure: Figure, in_seconds: bool) -> str:
         if any(figure in run.endless for run in self.runs):
             return "no end"
         if not self.values(figure):

@@ -121,6 +121,8 @@ class Answer:
     basis: str
     """A sentence on where it ran, and with which seeds."""
     size: str
+    preface: Sequence[str] = ()
+    """Lines that come before everything else."""
     findings: Findings
     error_code: int = 0
     """The exit code of a crashed run's error."""

@@ -65,7 +65,7 @@ class Rows:
         for group in self.groups:
             runs = [self._figures(outcome, of_checks) for outcome in group.outcomes]
             if self.is_worst_of and runs:
-                runs = [_worst_figures(runs, _lower_limited(group.outcomes))]
+                runs = [worst_figures(runs, lower_limited(group.outcomes))]
             rows.append(Row(group.labels, runs, self._verdict_text(group), self._reason(group)))
         return table_of(self.headings, rows)
 
@@ -138,13 +138,13 @@ def _short_name(name: str) -> str:
     return name.removeprefix("steps/")
 
 
-def _lower_limited(outcomes: Sequence[Outcome]) -> set[Figure]:
+def lower_limited(outcomes: Sequence[Outcome]) -> set[Figure]:
     """Return the figures that a check wants to be high."""
     checks = (check for outcome in outcomes for check in outcome.checks)
     return {check.figures[0] for check in checks if check.figures and check.margin and check.margin.bound == "lower"}
 
 
-def _worst_figures(runs: Sequence[Figures], lower_limited: set[Figure]) -> Figures:
+def worst_figures(runs: Sequence[Figures], lower_limited: set[Figure]) -> Figures:
     """Return the worst value of each figure. A zero is unknown if some run crashed, or could not measure it."""
     has_crashed = any(not run.values for run in runs)
     values: dict[Figure, float | None] = {}

@@ -22,6 +22,7 @@ def markdown_summary(answer: Answer, command: str) -> MarkdownSummary:
         verdict=findings.verdict,
         reason=findings.reason,
         basis=answer.basis,
+        preface=answer.preface,
         tables=[_table(answer)],
         failures=[Failure(_subject(answer, cause), cause.finding, cause.text, cause.check) for cause in answer.causes],
         notes=[

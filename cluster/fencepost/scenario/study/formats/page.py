@@ -42,7 +42,7 @@ def page_data(answer: Answer, source_of: SourceOf) -> dict[str, Any]:
     return {
         "name": answer.scenario,
         "detail": answer.size,
-        "sentences": findings.heading,
+        "sentences": [*findings.heading, *(f"{text.removesuffix('.')}." for text in answer.preface)],
         "closing": findings.verdict.closing_line(findings.reason_below_heading or findings.reason),
         "tone": TONES.get(findings.verdict, ""),
         "warnings": [*answer.warnings, *answer.moments_hint()],

@@ -20,6 +20,7 @@ LINES_MAX = 37
 
 _HEAD_LINES_MAX = 22
 """A longer table takes no room from the explanations."""
+_PREFACE_LINES_MAX = 12
 _CAUSES_MIN = 3
 _NAMED_CHECKS_MAX = 3
 
@@ -27,7 +28,7 @@ _NAMED_CHECKS_MAX = 3
 def answer_lines(answer: Answer, *, verbose: bool = False) -> list[str]:
     """Return the answer without its closing line. `verbose` adds every figure, row, cause and warning."""
     lines, table = _full_tables(answer) if verbose else _brief_table(answer)
-    head = [*_headline_lines(answer, verbose=verbose), *lines]
+    head = [*_preface_lines(answer, verbose=verbose), *_headline_lines(answer, verbose=verbose), *lines]
     notes = [*answer.findings.notes, *(f"note: {note}" for note in answer.notes_on(table.columns))]
     tail = [line for note in notes for line in wrapped(note, 0, 2)]
     tail += _most_harmed_lines(answer)
@@ -50,6 +51,11 @@ def answer_text(answer: Answer, *, verbose: bool = False) -> str:
     return "\n".join([*answer_lines(answer, verbose=verbose), answer.findings.closing_line])
 
 
+def _preface_lines(answer: Answer, *, verbose: bool) -> list[str]:
+    blocks = [wrapped(text, 0, 2) for text in answer.preface]
+    return _joined(blocks) if verbose else _fitting(blocks, _PREFACE_LINES_MAX, "further difference", at_least=1)
+
+
 def _headline_lines(answer: Answer, *, verbose: bool) -> list[str]:
     paragraphs = [" ".join(sentences) for sentences in answer.findings.headline]
     indent = 2 if len(paragraphs) > 1 else 0
@@ -62,7 +68,10 @@ def _brief_table(answer: Answer) -> FittedTable:
     tables = answer.tables
     kept = [row for row, own in zip(answer.table.rows, answer.rows, strict=True) if own.is_in_brief]
     table = replace(answer.table, rows=kept)
-    if tables.compared_headings:
+    lines: list[str]
+    if not kept:
+        lines = []
+    elif tables.compared_headings:
         lines, table = side_by_side_lines(table, tables.compared_headings)
     elif tables.has_medians and len(table.rows) == 1:  # there are no rows to compare
         lines = table_lines(table, with_medians=True, widens=True)
