@@ -151,6 +151,25 @@ def test_values_of_the_standard_failures_are_side_by_side_with_the_cause():
     assert [row.cells[0] for row in markdown_summary(answer, "").tables[0].rows] == ["broker-crash", "broker-silent"]
 
 
+def test_loss_is_stated_for_its_own_value_and_the_worst_value_leads_the_page():
+    study = planned("linger.ms=5,50", document=FAILURES)
+
+    def run(each):
+        has_lost = (each.kind, each.values) == ("broker-crash", ("50",))
+        return outcome("different", {LOST: 1}, combination=each) if has_lost else outcome(combination=each)
+
+    findings = Results(study, map(run, study.combinations)).answer.findings
+    assert [len(sentences) for sentences in findings.headline] == [1, 2]
+    assert findings.heading[0].startswith("linger.ms=50: ") and "lost in broker-crash" in findings.heading[0]
+
+
+@pytest.mark.parametrize(("values", "has_risk"), [("500,9000", True), ("9000,12000", False)])
+def test_sweep_that_shortens_the_broker_session_states_the_risk(values, has_risk):
+    study = planned(f"broker.session.timeout.ms={values}")
+    answer = Results(study, (outcome(combination=each) for each in study.combinations)).answer
+    assert ("healthy brokers can be fenced" in " ".join(answer.findings.notes)) == has_risk
+
+
 def test_worst_value_of_a_lower_limit_is_the_lowest():
     study, rate = planned(document=FAILURES), Figure("checked_value", "lowest rate(acked(shop))")
 

@@ -13,6 +13,9 @@ from fencepost.analysis.account.link import Config
 from fencepost.analysis.report.result import Margin
 from fencepost.cli.experiments import tune as tune_command
 from fencepost.scenario import ScenarioError, read_document
+from fencepost.scenario.language.planning.broker_session import (
+    SHORT_SESSION_RISK,
+)
 from fencepost.scenario.library import known_scenario
 from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.study.variations import parse_variation
@@ -21,7 +24,6 @@ from fencepost.scenario.tune import trials
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.settings import CURE, key_of
 from fencepost.scenario.tune.trials import Case, Checked, RunSpec, TuneTrial
-from fencepost.scenario.why.setting_table import SHORT_SESSION_RISK
 
 EXAMPLE = known_scenario("zone-loss-and-pause").path.read_text()
 
@@ -405,7 +407,7 @@ def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():
     trial = TuneTrial(RunSpec((), Case(None, 1)), failed, (timeout,), (timeout,), needed_shares=((timeout, 0.5),))
     moves = sorted(Problem(read_document(LINGER), overrides=(idle,)).moves(trial), key=lambda move: move.rank)
     first = [next(move.setting.assignments(move.value)) for move in moves[:2]]
-    assert first == ["shop/connections.max.idle.ms=10000", "shop/request.timeout.ms=15000"]
+    assert first == ["connections.max.idle.ms=10000", "request.timeout.ms=15000"]
 
 
 @pytest.mark.thorough

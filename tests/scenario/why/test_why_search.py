@@ -9,11 +9,13 @@ from fencepost.analysis.account.link import Account, Config, Link
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.scenario import make_plan, read_document
+from fencepost.scenario.language.planning.broker_session import (
+    SHORT_SESSION_RISK,
+)
 from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.why.changes import Change, can_combine
 from fencepost.scenario.why.experiment import Experiment, Observed
 from fencepost.scenario.why.findings import findings_of
-from fencepost.scenario.why.setting_table import SHORT_SESSION_RISK
 
 pytestmark = pytest.mark.thorough
 

@@ -11,6 +11,7 @@ from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planning.broker_session import shortens_broker_session
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import has_failures, make_all_plans, make_plan
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
@@ -90,6 +91,8 @@ class Study:
     has_faults: bool = True
     asks_for_throughput: bool = False
     expects_violation: bool = False
+    shortens_broker_session: bool = False
+    """Whether a varied value does."""
     span: ValueRange | None = None
     unchecked: Sequence[Combination] = ()
     """The ends of a range for which the scenario has no check of its own."""
@@ -197,6 +200,7 @@ def plan_study(request: StudyRequest, cases: Cases | None = None) -> Study:
                 _require_backend(request, combination, plan, backend)
                 combinations.append(replace(combination, backend=backend))
                 plans.append(plan)
+    by_variant, varied = {plan.variant: plan for plan in cases.plans}, plans if variations else []
     has_jitter = any(plan.scenario.step_jitter for plan in plans)
     failures = cases.failures
     return Study(
@@ -215,6 +219,7 @@ def plan_study(request: StudyRequest, cases: Cases | None = None) -> Study:
         has_faults=any(is_fault(step.verb) for plan in plans for step in plan.steps),
         asks_for_throughput=any(plan.scenario.measures_throughput for plan in plans),
         expects_violation=any(plan.expects_violation for plan in plans),
+        shortens_broker_session=any(shortens_broker_session(by_variant[plan.variant], plan) for plan in varied),
         span=span and span.for_setting(combinations[0].own_value),
         unchecked=() if span is None else _unchecked(combinations, plans),
         durations_us=[plan.scenario.duration for plan in plans],

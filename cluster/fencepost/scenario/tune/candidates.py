@@ -16,6 +16,11 @@ from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import definition, spelling
 from fencepost.scenario.language.keys.scenario import check_schema
+from fencepost.scenario.language.planning.broker_session import (
+    BROKER_SESSION,
+    broker_session_ms,
+    has_controller_failover,
+)
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.language.setting_values import stated_value
@@ -27,13 +32,10 @@ from fencepost.scenario.why.changes import Path
 from fencepost.scenario.why.guarantees import delays_discovery, weakened
 from fencepost.scenario.why.remedies import Remedy, remedies
 from fencepost.scenario.why.setting_table import (
-    BROKER_SESSION,
     IN_FLIGHT,
     RETRIES_MAX,
     added_conflicts,
-    broker_session_ms,
     companions,
-    has_controller_failover,
     is_number,
     java_name,
     legal_range,

@@ -11,6 +11,10 @@ from typing import Any, Literal
 from fencepost.analysis.report.result import Margin
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
 from fencepost.scenario.language.client_files.advice import FileEdit, edits_for
+from fencepost.scenario.language.planning.broker_session import (
+    SHORT_SESSION_RISK,
+    shortens_broker_session,
+)
 from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
@@ -28,7 +32,7 @@ from fencepost.scenario.tune.settings import (
 from fencepost.scenario.tune.trials import CRASHED, Checked, TuneTrial
 from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
 from fencepost.scenario.why.guarantees import weakened
-from fencepost.scenario.why.setting_table import SHORT_SESSION_RISK, shortens_broker_session, trade_off_of_value
+from fencepost.scenario.why.setting_table import trade_off_of_value
 
 
 @dataclass(frozen=True, slots=True)

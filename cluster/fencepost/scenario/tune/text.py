@@ -11,9 +11,11 @@ from fencepost.analysis.report.markdown import Failure, MarkdownSummary, Summary
 from fencepost.analysis.report.result import Margin
 from fencepost.analysis.wording import count, first_few, listed
 from fencepost.base.columns import aligned
+from fencepost.scenario.language.planning.broker_session import (
+    BROKER_SESSION,
+)
 from fencepost.scenario.language.planning.step_jitter import Anchor
 from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, TunedSetting, TuneResult
-from fencepost.scenario.why.setting_table import BROKER_SESSION
 
 _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too high breaks")
 _EDIT_HEADINGS = ("file", "section", "write", "note")

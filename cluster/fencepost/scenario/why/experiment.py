@@ -30,6 +30,10 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.explore.reductions import fewer_steps
 from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.language.document import Document, patched
+from fencepost.scenario.language.planning.broker_session import (
+    has_controller_failover,
+    shortens_broker_session,
+)
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.resolved import resolved_document
@@ -45,13 +49,7 @@ from fencepost.scenario.why.harm import DAMAGE, OVERLAPPING, SEND_ERRORS, harm_o
 from fencepost.scenario.why.moments import other_moments
 from fencepost.scenario.why.remedies import remedies
 from fencepost.scenario.why.screening import Screening, screenings
-from fencepost.scenario.why.setting_table import (
-    added_conflicts,
-    has_controller_failover,
-    java_name,
-    shortens_broker_session,
-    trade_off_of,
-)
+from fencepost.scenario.why.setting_table import added_conflicts, java_name, trade_off_of
 from fencepost.scenario.why.suspects import Suspects
 from fencepost.scenario.why.tuning import SLOW_TIMERS, harms_of, shorter_timers, tuned_settings
 from fencepost.scenario.why.values import values_text

@@ -13,10 +13,13 @@ from fencepost.analysis.cluster.setting import ACKS
 from fencepost.base.config.configs import SAFEGUARDS, TOPIC_DEFINITIONS, Configs
 from fencepost.base.config.presets import REPLICATION_FACTORS
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.broker_session import (
+    broker_configs,
+)
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.remedies import needed_internal_topics
 from fencepost.scenario.why.setting_table import IN_FLIGHT
-from fencepost.scenario.why.values import broker_configs, client_number
+from fencepost.scenario.why.values import client_number
 
 
 class Weakening(NamedTuple):

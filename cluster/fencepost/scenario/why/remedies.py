@@ -18,6 +18,9 @@ from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.models import ConfigChange, Quota, Reassign, SkipTime
 from fencepost.scenario.language.keys.client_configs import ASSIGNORS, CLASSIC_ONLY
 from fencepost.scenario.language.keys.clients import INSTANCES_MAX, Client, split_prefix
+from fencepost.scenario.language.planning.broker_session import (
+    broker_configs,
+)
 from fencepost.scenario.language.planning.plan import OperationAction, Plan, PlannedStep
 from fencepost.scenario.why.changes import Change, Origin, Path, patch_of
 from fencepost.scenario.why.setting_table import (
@@ -27,7 +30,7 @@ from fencepost.scenario.why.setting_table import (
     nearest_legal,
     trade_off_of_value,
 )
-from fencepost.scenario.why.values import broker_configs, client_number, number_at, own_name
+from fencepost.scenario.why.values import client_number, number_at, own_name
 
 Edits = dict[Path, Any]
 

@@ -19,16 +19,18 @@ from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
 from fencepost.scenario.language.keys.clients import Client, split_prefix
 from fencepost.scenario.language.keys.library_configs import counterpart, definition
+from fencepost.scenario.language.planning.broker_session import (
+    BROKER_SESSION,
+    SHORT_SESSION_RISK,
+    shortens_broker_session,
+)
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.changes import Change, Path, paths_of
-from fencepost.scenario.why.values import broker_configs, client_number, number_at, own_name, own_number, value_at
+from fencepost.scenario.why.values import client_number, number_at, own_name, own_number, value_at
 
 IN_FLIGHT = "max.in.flight.requests.per.connection"
 RETRIES_MAX = 2**31 - 1
 """The default of Java and of librdkafka. The delivery timeout then ends a send."""
-BROKER_SESSION = "broker.session.timeout.ms"
-SHORT_SESSION_RISK = "healthy brokers can be fenced when the active controller falls silent, or when they pause"
-"""A broker needs several heartbeats and request timeouts to find the next controller. More heartbeats hardly help."""
 
 
 class TradeOffs(NamedTuple):
@@ -391,21 +393,6 @@ def trade_off_of_value(config: str, old: float, new: float) -> str:
     is_timer = config.endswith(("timeout.ms", "interval.ms"))
     trade_offs = _OF_VALUES.get(java_name(config), _SHORTER_TIMER if is_timer else TradeOffs())
     return trade_offs.lower if (new < 0, new) < (old < 0, old) else trade_offs.higher
-
-
-def broker_session_ms(plan: Plan) -> int:
-    """Return how long the controller waits for a broker's heartbeat."""
-    return broker_configs(plan).integer(BROKER_SESSION)
-
-
-def shortens_broker_session(before: Plan, after: Plan) -> bool:
-    """Whether some changes shorten it, be that by its config or by a profile."""
-    return broker_session_ms(after) < broker_session_ms(before)
-
-
-def has_controller_failover(plan: Plan) -> bool:
-    """Whether another controller can take over, and fence the brokers that have not found it in time."""
-    return len(plan.cluster.controllers) > 1
 
 
 def trade_off_of(change: Change, plan: Plan, changed: Plan) -> str:

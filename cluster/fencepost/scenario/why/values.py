@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, Configs
+from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.base.plain_text import shown
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
@@ -10,14 +10,12 @@ from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.clients import Client, split_prefix
 from fencepost.scenario.language.keys.library_configs import counterpart, spelling
 from fencepost.scenario.language.keys.librdkafka_configs import OFF_AT_ZERO, PROPERTIES
+from fencepost.scenario.language.planning.broker_session import (
+    broker_configs,
+)
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.setting_values import stated_value
 from fencepost.scenario.why.changes import Change, Path, paths_of
-
-
-def broker_configs(plan: Plan) -> Configs:
-    """Return the configs with which the brokers start."""
-    return Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
 
 
 def own_name(client: Client, config: str) -> str | None:

@@ -12,6 +12,7 @@ from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.remarks import merged_sentences, sentences
 from fencepost.analysis.verdicts import PASS
 from fencepost.analysis.wording import count, listed
+from fencepost.scenario.language.planning.broker_session import BROKER_SESSION, SHORT_SESSION_RISK
 from fencepost.scenario.study.answer import tables
 from fencepost.scenario.study.answer.answer import Answer, AnswerRow, Cause, FigureNote, Findings, Tables
 from fencepost.scenario.study.answer.causes import causes_of, subject_of
@@ -116,6 +117,9 @@ def _of_ranges(rows: Rows, searches: Searches) -> Answer:
 def _answer(rows: Rows, shown: Tables, findings: Findings, size: str) -> Answer:
     """Return what every study has."""
     study, outcomes = rows.study, rows.outcomes
+    if study.shortens_broker_session:
+        risk = f"With a shorter {BROKER_SESSION}, {SHORT_SESSION_RISK}."
+        findings = replace(findings, notes=[risk, *findings.notes])
     verdicts = (row.verdict for row in shown.brief.rows)
     return Answer(
         scenario=study.document.get("name", ""),

@@ -21,24 +21,24 @@ def findings_of_failures(rows: Rows) -> Findings:
     is_complete = len(outcomes) == expected
     verdict = worst([*(outcome.words for outcome in outcomes), PASS if is_complete else INCONCLUSIVE])
     groups = [group for group in rows.groups if group.outcomes]
+    by_values = _by_values(rows, groups)
     if not is_complete and verdict is not FAIL:
         reason = f"Only {len(outcomes)} of {expected} runs finished."
-        headline = [[reason]]
+        parts = [(reason, groups)]
     elif rows.study.variations:
-        by_values = _by_values(rows, groups)
-        headline = [[f"{values}: {_finding(own)}"] for values, own in by_values.items()]
         reason = _passing_values(by_values)
+        parts = [(f"{values}: {_finding(own)}", own) for values, own in by_values.items()]
     else:
         reason = _finding(groups)
-        headline = [[reason]]
-    heading = [sentence for (sentence,) in headline]
-    lost_in = list(dict.fromkeys(group.labels[0] for group in groups if any(map(_has_lost, group.outcomes))))
-    if lost_in:  # a loss belongs to the heading
-        headline[-1].append(f"Acknowledged records were lost in {listed(lost_in)}.")
-        heading[0] += f" {headline[-1][-1]}"
-    elif is_complete and all(outcome.is_read_back and outcome.verdict != CRASHED for outcome in outcomes):
-        headline[-1].append("No acknowledged record was lost.")
-        heading.append(headline[-1][-1])
+        parts = [(reason, groups)]
+    headline = [[finding, *_losses(own)] for finding, own in parts]
+    verdicts = [worst(group.verdict for group in own) for _, own in parts]
+    heading = list(map(" ".join, headline))  # a loss belongs to the heading
+    heading.insert(0, heading.pop(verdicts.index(worst(verdicts))))
+    is_known = is_complete and all(outcome.is_read_back and outcome.verdict != CRASHED for outcome in outcomes)
+    if is_known and not _losses(groups):
+        heading.append(no_loss := "No acknowledged record was lost.")
+        headline = [[reason, no_loss]] if not rows.study.variations else [*headline, [no_loss]]
     if not is_complete and verdict is FAIL:
         heading[0] = f"After {len(outcomes):,} of {expected:,} runs: {heading[0]}"
     loss_note = _loss_note(outcomes) if verdict is PASS else ""
@@ -88,6 +88,11 @@ def _passed_checks(groups: Sequence[RowGroup]) -> str:
         return f"Every {holds}"
     rows = [group.labels[0] for group in groups if any(outcome.fails_on_purpose for outcome in group.outcomes)]
     return f"{noun_for(len(names), 'Check')} {listed(names)} failed as expected in {some_of(rows)}. Every other {holds}"
+
+
+def _losses(groups: Sequence[RowGroup]) -> list[str]:
+    rows = list(dict.fromkeys(group.labels[0] for group in groups if any(map(_has_lost, group.outcomes))))
+    return [f"Acknowledged records were lost in {listed(rows)}."] if rows else []
 
 
 def _has_lost(outcome: Outcome) -> bool:
