@@ -37,3 +37,15 @@ def test_member_that_drops_its_id_waits_for_its_old_session():
     run = simulated(clients, PROMPT_READS, steps=pause, cluster="brokers: 3", topic=topic, duration="30s")
     assert {"dropped-id", "member-session session.timeout.ms=12000"} <= {*story(run)}
     assert not {"unexplained", "rejoined"} & {*story(run)}, "it was not removed before it joined"
+
+
+@pytest.mark.thorough
+def test_stuck_member_that_has_not_left_is_named_and_commits_its_record():
+    config = "config: {group.protocol: consumer, max.poll.interval.ms: 2000}"
+    member = "w: {consume: orders, group: g, committed: end, commit: after, work: 1ms, library: librdkafka"
+    clients = f"shop: {{produce: orders, rate: 2/s, count: 8}}, {member}, {config}}}"
+    run = simulated(
+        clients, PROMPT_READS, steps="{at: 1s, reconfigure: {client: w, work: 8s}, for: 1s}", duration="14s"
+    )
+    assert "poll-timeout max.poll.interval.ms=2000" in story(run)
+    assert not run.result.groups[0].repeated

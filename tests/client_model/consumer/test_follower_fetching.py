@@ -71,3 +71,15 @@ def with_lagging_follower(library, config, seconds):
 def test_consumer_leaves_a_lagging_follower_when_its_lease_ends(library, config, seconds, shortest_s, longest_s):
     (delay,) = (one for one in with_lagging_follower(library, config, seconds).result.delays if one.name == "r")
     assert shortest_s <= delay.longest_s <= longest_s
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("library", "kind", "timers"),
+    [("java", "lagging-replica", ["metadata.max.age.ms"]), ("librdkafka", "kept-replica", [])],
+)
+def test_account_of_a_lagging_follower_names_no_request_timeout(library, kind, timers):
+    links = with_lagging_follower(library, "", 8).result.accounts[0].links
+    assert [[config.name for config in link.configs] for link in links if link.kind == kind] == [
+        ["client.rack", *timers]
+    ]

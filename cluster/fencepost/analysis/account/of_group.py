@@ -325,6 +325,20 @@ class GroupWait:
         is_last = awaited.event.members == (owner.member,)
         return [Reason("rebalancing", self._group, (owner.client,), evidence=(awaited,))] if is_last else []
 
+    def stopped_heartbeats(self, now: Now, owner: Ownership) -> list[Reason]:
+        """Return the poll timeout of a member that still has the partition, because it has not left its group."""
+        run, client = self._run, owner.client
+        decision = now.last(run.of(groups.LeaveDecided, node=client))
+        if decision is None or decision.event.reason != "poll-timeout":
+            return []
+        if now.past(run.of(RecordConsumed, node=client), decision.time_us):  # it has finished the slow record
+            return []
+        done = now.next(run.of(RecordConsumed, node=client))
+        removal = now.next(self._removals, lambda one: one.event.client == client)
+        if removal and (done is None or removal.time_us < done.time_us):  # `removal_events` explains that
+            return []
+        return list(self._late_poll("poll-timeout", decision, decision))[-1:]
+
     def _process(self, now: Now, member: str, client: str) -> str:
         """Return the name by which faults know a member. A program chooses its own client ID, so that is its host."""
         run = self._run

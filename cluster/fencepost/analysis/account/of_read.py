@@ -183,7 +183,9 @@ class ReadWait:
         if faults.absence(self._run, now, owner.client):
             return None  # the trace does not show whether it is still a member
         reason = self._reader_wait(now, owner.client)
-        return reason.because(members.held_up_rebalance(now, owner)) if reason and reason.kind == "busy" else reason
+        if reason is None or reason.kind != "busy":
+            return reason
+        return reason.because(members.stopped_heartbeats(now, owner), members.held_up_rebalance(now, owner))
 
     def _uncommitted(self) -> list[Reason]:
         batches = between(self._run.of(ProduceAppended, partition=self._record.partition), 0, self._stored_us or 0)
@@ -270,22 +272,27 @@ class ReadWait:
         return SendWait(partition, copy.producer, copy.sent_us, copy.outcome.time_us, offset=copy.offset)
 
     def _replica_wait(self, now: Now, reader: str, requests: Requests) -> Reason | None:
-        """A consumer stays with the follower that its leader chose until a request to that one fails."""
+        """A consumer stays with the follower that its leader chose until a request fails or its lease ends."""
         run, partition = self._run, self._partition
         redirections = run.of(FetchRedirected, partition=partition.key)
         redirection = now.last([one for one in redirections if one.event.client == reader])
         if redirection is None:
             return None
         replica, election = run.name(redirection.event.replica), partition.last_election(now)
-        causes = faults.obstacles(run, now, replica, reader) or faults.link_faults(run, now, replica, redirection.node)
+        obstacles = faults.obstacles(run, now, replica, reader)
+        causes = obstacles or faults.link_faults(run, now, replica, redirection.node)
         is_silent = bool(causes) and causes[0].kind in ("paused", "powered-off", "fault")
         has_new_leader = election is not None and election.time_us > redirection.time_us
         if not is_silent or has_new_leader or requests.has_failed(now, replica, redirection.time_us):
             return None
-        configs = run.client_configs(reader, "client.rack", "request.timeout.ms")
-        return Reason("read-replica", reader, (replica,), partition.names, configs, evidence=(redirection,)).because(
-            causes
-        )
+        if obstacles:
+            kind, timer = "read-replica", run.client_configs(reader, "request.timeout.ms")
+        else:  # the follower responds, so no request times out
+            kind, timer = "lagging-replica", run.client_configs(reader, "metadata.max.age.ms")
+            if timer and timer[0].name != "metadata.max.age.ms":  # librdkafka's counterpart does not limit its lease
+                kind, timer = "kept-replica", ()
+        configs = (*run.client_configs(reader, "client.rack"), *timer)
+        return Reason(kind, reader, (replica,), partition.names, configs, evidence=(redirection,)).because(causes)
 
     def _offsets_wait(self, now: Now, reader: str) -> Reason | None:
         """A member needs its coordinator to commit, and to find its position after an assignment."""

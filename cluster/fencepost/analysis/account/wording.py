@@ -142,6 +142,8 @@ _PARTS = {
     # a read
     "transaction": "An open transaction of {subject} blocks read_committed consumers of {partitions}",
     "read-replica": "{subject} reads {partitions} from the follower {parties}, and waits for it",
+    "lagging-replica": "{subject} reads {partitions} from the follower {parties}, which has fallen behind",
+    "kept-replica": "{subject} keeps reading {partitions} from the lagging follower {parties}, for up to five minutes",
     "lock": "The record stays locked for {subject}",
     "busy": "{subject} is busy with this record{of_partitions} or earlier ones",
     "backlog": "{subject} is reading earlier records{of_partitions}",

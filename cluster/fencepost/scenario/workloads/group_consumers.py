@@ -100,7 +100,7 @@ class GroupConsumer(ConsumerWorkload):
                 )
             if client.commit == "after" and loop.time() >= eviction_s:
                 self.problem = "a batch takes longer than max.poll.interval.ms"
-                if client.library == "java":
+                if client.library == "java" or client.has_member_epochs:  # librdkafka has not left such a group yet
                     await self._commit(consumer, client)
                 continue
             if records and client.commit == "after":
