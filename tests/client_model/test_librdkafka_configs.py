@@ -1,5 +1,7 @@
 """`library: librdkafka` takes that library's configs, with their meanings and defaults."""
 
+from pathlib import Path
+
 import confluent_kafka
 import pytest
 from tests.cli.in_process import run_in_process
@@ -76,7 +78,9 @@ def test_commit_key_and_own_offset_store_decide_what_is_committed(keys, is_autom
         (PRODUCER, "enable.idempotence: 2", "write true or false", "enable.idempotence: 1"),
         (PRODUCER, "enable.idempotence: 'yes'", "write true or false", "enable.idempotence: T"),
         (PRODUCER, "retries: 0.5", "write a number", "linger.ms: 0.5"),
-        (PRODUCER, "partitioner: fnv1a", "write consistent or", "partitioner: murmur2_random"),
+        (PRODUCER, "partitioner: fnv1", "write consistent or", "partitioner: fnv1a_random"),
+        (PRODUCER, "compression.codec: zip", "write none or", "compression.codec: inherit"),
+        (f"{PRODUCER}, partitioner: sticky", "partitioner: fnv1a", "to one partition", "partitioner: random"),
         (PRODUCER, "linger.ms: 1, queue.buffering.max.ms: 2", "another name", "queue.buffering.max.ms: 2"),
         (PRODUCER, "linger.ms: 50, message.timeout.ms: 50", "at least 51", "linger.ms: 50, message.timeout.ms: 0"),
         (PRODUCER, "reconnect.backoff.ms: 10001", "at least 10001", "reconnect.backoff.ms: 10000"),
@@ -196,6 +200,33 @@ def test_validate_rejects_what_the_backend_cannot_run(tmp_path, part, options, i
 def test_sticky_partitioner_needs_the_simulator():
     with pytest.raises(ScenarioError, match="--on sim"):
         require_backend(planned(f"{PRODUCER}, partitioner: sticky"), "local")
+
+
+def test_inherited_codec_is_none():
+    assert (
+        producer_config("c", client(f"{PRODUCER}, config: {{compression.codec: inherit}}")).compression_type == "none"
+    )
+
+
+def test_configs_that_the_manual_gives_for_node_are_simulated():
+    section = (Path(__file__).parents[2] / "docs/reference/runs.md").read_text().partition("### Wrappers")[2]
+    example = section.partition("```yaml")[2].partition("```")[0]
+    plan = make_plan(read_document(f"lab: v2\nname: node\ncluster: {{topics: {{orders: {{}}}}}}\n{example}"))
+    require_backend(plan, "sim")
+    assert len(plan.clients) == 2 and not list(ignored_client_configs(plan.clients))
+
+
+@pytest.mark.thorough
+@pytest.mark.live
+@pytest.mark.parametrize("partitioner", ["consistent", "murmur2_random", "fnv1a", "fnv1a_random"])
+def test_keys_go_where_the_installed_library_sends_them(partitioner):
+    producer = confluent_kafka.Producer({"test.mock.num.brokers": 1, "partitioner": partitioner, "log_level": 0})
+    count, placed = len(producer.list_topics("t", 30).topics["t"].partitions), {}
+    for key in (f"key-{number}".encode() for number in range(40)):
+        producer.produce("t", key=key, on_delivery=lambda _, sent: placed.update({sent.key(): sent.partition()}))
+    producer.flush(30)
+    hashed = client(f"{PRODUCER}, config: {{partitioner: {partitioner}}}").key_hash
+    assert len(placed) == 40 and placed == {key: hashed(key) % count for key in placed}
 
 
 def test_definitions_and_counterparts_follow_the_library():

@@ -145,6 +145,12 @@ def test_keys_are_hashed_with_crc32_and_records_without_one_switch_by_time():
     assert run.result.verdict == "as-expected"
 
 
+def test_random_partitioner_spreads_one_key_over_all_partitions():
+    run = simulate(1, {"p": "produce: many, keys: [alice], config: {partitioner: random}"})
+    assert {sent.partition for _, sent in traced(run, RecordSent, "p")} == set(range(5))
+    assert run.result.verdict == "as-expected"
+
+
 def test_member_works_through_its_queue_without_a_broker():
     member = "consume: one, committed: end, work: 100ms, group"
     clients = {

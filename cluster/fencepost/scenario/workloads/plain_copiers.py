@@ -76,7 +76,8 @@ class PlainCopier(GroupConsumer):
 
     def _copy_of(self, record: Any) -> Outgoing:
         assert self.client.to is not None, "required by `accepts`"
-        number = self._attempts if record.key is None else self.client.key_hash(record.key)
+        is_hashed = record.key is not None and not self.client.ignores_keys
+        number = self.client.key_hash(record.key) if is_hashed else self._attempts
         self._attempts += 1
         name = f"{name_of(record)}@{self.name}.{self._attempts}"
         return copy_of(record, self.client.to, number % self._log.partitions, name)

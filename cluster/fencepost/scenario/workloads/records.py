@@ -100,6 +100,8 @@ class RecordSource:
                 if candidate[1] % partitions == prefer
             )
             key, hashed = next(fitting, (key, hashed))
+        if key and client.ignores_keys:
+            hashed = self._rng.randrange(partitions) if prefer is None else prefer
         partition = hashed % partitions if client.partition is None else client.partition
         value, decoded = self._value(name, key, number)
         record = outgoing(self.topic, partition if sticky is None else sticky, name, key, value, decoded=decoded)

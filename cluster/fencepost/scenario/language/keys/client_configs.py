@@ -166,12 +166,17 @@ def _ignored_by_librdkafka(name: str, client: Client, *, is_simulated: bool) -> 
                 yield f"max.poll.records of {name} is ignored: a poll of librdkafka returns one record"
         elif support == "ignored":
             yield f"{config} of {name} is ignored: it cannot affect a run"
-        elif config == "partitioner" and not isinstance(client.keys, list):
+        elif config == "partitioner" and not _applies_partitioner(client):
             yield f"partitioner of {name} is ignored: the workload applies it only to a list of keys"
         elif config == "sticky.partitioning.linger.ms" and client.partitioner != "sticky":
             yield f"{config} of {name} is ignored: it needs partitioner: sticky, next to config"
         elif is_simulated and _is_ignored_by_model(client, config):
             yield f"{config} of {name} is ignored: it cannot affect the simulator's model of librdkafka"
+
+
+def _applies_partitioner(client: Client) -> bool:
+    scatters_keys = client.ignores_keys and client.keys is not None
+    return isinstance(client.keys, list) or client.is_plain_copier or scatters_keys
 
 
 def _is_ignored_by_model(client: Client, config: str) -> bool:
@@ -253,7 +258,7 @@ def _check_librdkafka_configs(client: Client) -> None:
         *(client.as_consumer.librdkafka.conflicts("consumer") if client.read_topics else ()),
         *(f"{name}: the built-in clients need its default" for name in settings.changed("default-only", own)),
     ]
-    has_random_choice = (settings.text("partitioner") or "").endswith("_random")
+    has_random_choice = (settings.text("partitioner") or "").endswith("random")
     if client.partitioner == "sticky" and not has_random_choice:
         problems.append("partitioner: it sends all records without a key to one partition: use the key partition")
     if problems:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Collection, Mapping
 from typing import Annotated, Literal, TypeVar
-from zlib import crc32
 
 from pydantic import BeforeValidator, Field, model_validator
 
@@ -410,8 +409,12 @@ class Client(Strict):
     @property
     def key_hash(self) -> Callable[[bytes], int]:
         """The function whose remainder is a key's partition."""
-        uses_crc = self.library == "librdkafka" and "murmur2" not in (self.librdkafka.text("partitioner") or "")
-        return crc32 if uses_crc else key_hash
+        return self.librdkafka.key_hash if self.library == "librdkafka" else key_hash
+
+    @property
+    def ignores_keys(self) -> bool:
+        """Whether a record's partition is random, even if it has a key."""
+        return self.library == "librdkafka" and self.librdkafka.text("partitioner") == "random"
 
     @property
     def java_config(self) -> dict[str, str]:

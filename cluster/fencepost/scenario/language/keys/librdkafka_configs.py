@@ -6,11 +6,14 @@ The table is closed, because a scenario must not be able to set addresses, crede
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Literal, cast
+from zlib import crc32
 
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
+from fencepost.client.producer.fnv1a import fnv1a
+from fencepost.client.producer.murmur2 import key_hash
 from fencepost.client.rules import LIBRDKAFKA
 
 RELEASE = "2.17"
@@ -45,11 +48,11 @@ topic.metadata.refresh.interval.ms 300000 -1..3600000
 batch.num.messages 10000 1..1000000
 batch.size 1000000 1..
 compression.level -1 -1..12
-compression.type,compression.codec none none|gzip|snappy|lz4|zstd
+compression.type,compression.codec none none|gzip|snappy|lz4|zstd|inherit
 enable.idempotence false true|false
 linger.ms,queue.buffering.max.ms 5 0.0..900000
 message.timeout.ms,delivery.timeout.ms 300000 0..
-partitioner consistent_random consistent|consistent_random|murmur2|murmur2_random
+partitioner consistent_random consistent|consistent_random|murmur2|murmur2_random|fnv1a|fnv1a_random|random
 queue.buffering.max.kbytes 1048576 1..
 queue.buffering.max.messages 100000 0..
 request.timeout.ms 30000 1..900000
@@ -167,6 +170,7 @@ OFF_AT_ZERO = {
 _SET_BY_THE_RUN = re.compile(
     r"(ssl|sasl|https|security|enable\.ssl|enable\.sasl)\..*|bootstrap\.servers|metadata\.broker\.list|client\.id"
 )
+_KEY_HASHES: Mapping[str, Callable[[bytes], int]] = {"murmur2": key_hash, "fnv1a": fnv1a}
 _INT_MAX = 2**31 - 1
 _FETCH_FRAMING_BYTES = 512
 _WITHOUT_API_VERSIONS = ("0.6.", "0.7.", "0.8.", "0.9.")
@@ -190,6 +194,8 @@ class Property:
     def normalized(self, value: str) -> str:
         """Return a value with the words of an enumeration in lower case, and a Boolean as `true` or `false`."""
         word = value.lower() if self.choices else value
+        if word == "inherit" and word in self.choices:  # a topic's codec, from a producer that has no other
+            return "none"
         return _SHORT_BOOLEANS.get(word, word) if self.choices == ("true", "false") else word
 
     def problem(self, value: str) -> str:
@@ -276,6 +282,11 @@ class Settings:
         """`auto.offset.reset` in the Java client's words."""
         value = self.text("auto.offset.reset") or ""
         return _RESETS.get(value, value)
+
+    @property
+    def key_hash(self) -> Callable[[bytes], int]:
+        """The hash of the partitioner. `random` has none, and gets the default one."""
+        return _KEY_HASHES.get(str(self.text("partitioner")).removesuffix("_random"), crc32)
 
     def _derived_default(self, name: str) -> int | str | None:
         match name:

@@ -51,6 +51,8 @@ def written_partitions(plan: Plan, client: Client) -> list[int]:
     count = 1 if topic is None else topic.partitions
     if client.partition is not None:
         return [client.partition]
+    if client.ignores_keys:
+        return list(range(count))
     keys = _copied_keys(plan, client) if client.is_plain_copier else client.keys
     if isinstance(keys, list):
         return sorted({client.key_hash(key.encode()) % count for key in keys})

@@ -74,8 +74,8 @@ def check_support(target: Target, name: str, client: Client) -> None:
 
 
 def _stated(client: Client, role: Role) -> dict[str, Any]:
-    names = names_for(role).intersection(client.config)
-    return {"log_level": 0} | {name: client.config[name] for name in names if PROPERTIES[name].support != "ignored"}
+    names = [name for name in names_for(role).intersection(client.config) if PROPERTIES[name].support != "ignored"]
+    return {"log_level": 0} | {name: PROPERTIES[name].normalized(client.config[name]) for name in names}
 
 
 def _producer_config(client: Client) -> dict[str, Any]:
