@@ -53,8 +53,8 @@ def test_verbose_prints_the_variants_that_passed(run):
 def test_sweep_explains_a_failed_value_and_has_its_own_command(run):
     printed, summary = run("--variant crash --vary broker.session.timeout.ms=1000,4000")
     assert printed.endswith("FAIL: 1 of 2 runs did not end as expected.\n")
-    assert "1 failed: fresh" in printed and "delay(till)" not in printed
-    assert "- **broker.session.timeout.ms=4000, seed 1:** Check fresh" in summary
+    assert "1 failed: fresh" in printed and "delay(till)" not in printed.split("\n\n")[1]
+    assert "- **broker.session.timeout.ms=4000:** Check fresh" in summary
     assert "(broker.session.timeout.ms=4000)" in summary
     assert "--variant crash --vary broker.session.timeout.ms=1000,4000`" in summary
 

@@ -71,7 +71,7 @@ def test_new_group_waits_for_its_first_join_which_a_table_shows_once(subject):
     member = "w: {consume: orders, group: g, instances: 1, config: {auto.offset.reset: earliest}}"
     run = run_with(member, expect=f'{{finally: "delay({subject}) < 1s"}}', overrides=["duration=6s"])
     times = [figure.title for figure in variants_of([run.result]).answer.table.columns if figure.is_time]
-    assert times == ["longest write wait", f"delay({subject})"]
+    assert times == [f"delay({subject})", "longest write wait"]
     assert run.result.checks[0].outcome == "violated"
     assert "only during start-up" in run.result.checks[0].detail
 

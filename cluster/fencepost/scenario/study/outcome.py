@@ -25,6 +25,7 @@ from fencepost.analysis.report.terminal import fails_on_purpose, has_unlimited_o
 from fencepost.analysis.verdicts import BY_NAME, FAIL, INCONCLUSIVE, PASS, VerdictWords
 from fencepost.base.trace.events import Traced
 from fencepost.lab.selectors import COORDINATOR_TOPICS
+from fencepost.scenario.run.checks.built_in_checks import SETTINGS_CHECK
 from fencepost.scenario.study.combinations import Combination
 
 CRASHED = "crashed"
@@ -137,7 +138,7 @@ class Outcome:
     @property
     def problem(self) -> str:
         """Its error, or the checks that were not as expected."""
-        return self.error or "; ".join(f"check {check.id}: {check.outcome}" for check in self.unexpected_checks)
+        return self.error or "; ".join(map(_problem, self.unexpected_checks))
 
     @property
     def conclusive_figures(self) -> Figures:
@@ -171,6 +172,12 @@ def severity(outcome: Outcome) -> tuple[object, ...]:
         closeness,
         figures.amount(Figure("wait")),
     )
+
+
+def _problem(check: MeasuredCheck) -> str:
+    """The check on the changed settings is not the user's own, so its ID would say little."""
+    assert check.explanation is not None
+    return check.explanation.observed if check.id == SETTINGS_CHECK else f"check {check.id}: {check.outcome}"
 
 
 def _lost_coordinator(result: RunResult) -> str:

@@ -55,14 +55,18 @@ def led_by(table: Table, figures: Iterable[Figure]) -> Table:
 
 
 def _column_for(table: Table, figure: Figure) -> Figure:
-    if figure in table.columns:
+    if figure in table.columns or any(figure in run.endless for run in table.runs):
         return figure
-    is_time_of_check = figure.kind == "checked_time"
-    alike = (own for own in table.columns if own.kind == figure.kind or (is_time_of_check and own.is_time))
+    return next((column for column in table.columns if _stands_for(table, column, figure)), figure)
+
+
+def _stands_for(table: Table, column: Figure, figure: Figure) -> bool:
+    """Whether a column is the total of a figure and equals it, or is the wait that a check's term measures."""
+    if column == Figure(figure.kind):
+        return table.cells(column) == table.cells(figure)
     limited = {wait for run in table.runs for term, wait in run.limited_waits if term == figure}
-    is_only_wait = all(len(waits) <= 1 for run in table.runs for waits in waits_by_role(run.values).values())
-    same = (own for own in alike if table.cells(own) == table.cells(figure))
-    return next((own for own in same if own.kind != "wait" or own in limited or is_only_wait), figure)
+    waits = {wait for run in table.runs for wait in waits_by_role(run.values).get(column, [column])}
+    return bool(waits) and waits <= limited and _repeats(table, figure, column)
 
 
 def repeated_times(table: Table, columns: Collection[Figure], chosen: Collection[Figure] = ()) -> set[Figure]:

@@ -19,6 +19,8 @@ from fencepost.base.trace.event import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.run.checks.verdicts import NEEDS_READ_BACK, NOT_READ_BACK, VIOLATIONS_SHOWN_MAX
 
+SETTINGS_CHECK = "settings"
+
 _WITH_STORY = (
     "unseen",
     "vanished",
@@ -87,7 +89,7 @@ def check_settings_reached(result: RunResult, paths: Collection[str]) -> CheckRe
     if not unreached or result.verdict != PASS.run:
         return None
     detail = f"{'; '.join(unreached)}. Raise `duration`, or choose another value"
-    return CheckResult("settings", "finally", "every changed setting was tried", "unknown", "holds", detail)
+    return CheckResult(SETTINGS_CHECK, "finally", "every changed setting was tried", "unknown", "holds", detail)
 
 
 def check_recovery(failure: str, is_read: bool) -> CheckResult:
