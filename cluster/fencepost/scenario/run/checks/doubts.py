@@ -181,10 +181,10 @@ def _delay_limits(found: Found) -> list[Sensitivity]:
 
 def given_up_send(found: Found) -> Doubt | None:
     """A delay lasts until a record is acknowledged, so a send that its producer gave up on exceeds every limit."""
-    scope, stalls = found.scope, found.run.limits.stalls
-    if scope.outages is None:
-        return None
     for side in _unbroken_delay_limits(found):
+        scope, stalls = found.scope, found.run.limits.stalls
+        if scope.outages is None:
+            return None
         producers = scope.outages.sends.named(side.term.name) if "producer" in side.term.kinds else []
         given_up = (send for producer in producers for send in producer.given_up_in(scope.window))
         if side.term.chain is not None and scope.chains is not None:  # a record may arrive all the same
@@ -208,8 +208,8 @@ def _giving_up(producer: str, first: Send, sends: Sequence[Send]) -> str:
 
 def dropped_record(found: Found) -> Doubt | None:
     """An acknowledged record that never reaches the end of its chain exceeds every limit, at any percentile."""
-    scope = found.scope
     for side in _delay_limits(found):
+        scope = found.scope
         if (chain := side.term.chain) is None or scope.chains is None:
             continue
         if dropped := [wait for wait in scope.chains.waits(chain, scope.window) if wait.state == "dropped"]:
@@ -228,11 +228,11 @@ def dropped_record(found: Found) -> Doubt | None:
 
 def skipped_record(found: Found) -> Doubt | None:
     """A delay lasts until a record is processed, so one that its reader skipped exceeds every limit."""
-    check, scope, skips = found.check, found.scope, found.run.skips
-    if check is None or scope.outages is None:
-        return None
-    doubt = None
+    check, skips, doubt = found.check, found.run.skips, None
     for side in (side for side in _unbroken_delay_limits(found) if side.term.chain is None):
+        scope = found.scope
+        if check is None or scope.outages is None:
+            return None
         for reader in scope.outages.reads.named("group" if side.term.kinds == ("group",) else "client", side.term.name):
             certain = (*skips_among(skips.certain, reader), *skips_by_reset(scope.outages, reader))
             if skip := _first_in_scope(certain, check, found.evaluator.moments):
