@@ -14,16 +14,16 @@ from typing import Any
 from fencepost.base.log_dirs import LogDirs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.importer.inventory import ImportedNode, Inventory, broker_names
-from fencepost.scenario.language.keys.failures import BrokerRestart
+from fencepost.scenario.language.keys.failures import default_numbers_us
 from fencepost.scenario.language.keys.imported import FailureKind
-from fencepost.scenario.language.planning.standard_failures import lag_step, roll_options
+from fencepost.scenario.language.planning.standard_failures import kind_options, lag_step
 from fencepost.scenario.run.survival.classes import Hits
 
 SETTLE_S = 6
 
 FAULT_AT_S = 3
-_RESTART_S = BrokerRestart().down // US_PER_SECOND
-_TURN = roll_options(BrokerRestart().down)
+_RESTART_S = default_numbers_us("broker-restart")["down"] // US_PER_SECOND
+_TURN = kind_options("broker-restart", default_numbers_us("broker-restart"))
 
 
 @dataclass(frozen=True)

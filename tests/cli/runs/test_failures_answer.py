@@ -68,6 +68,18 @@ def test_json_has_the_whole_result_of_each_run_of_one_kind(run):
     assert done.returncode == 0 and all(each["checks"][0]["margin"] for each in runs)
 
 
+def test_limit_under_some_kinds_has_no_figure_in_the_other_rows_and_a_note(tmp_path):
+    limit = {"under": ["no-failure", "consumer-pause"]}
+    (tmp_path / "small.yaml").write_text(json.dumps(patched(read_document(SCENARIO), {"expect": {"reads": limit}})))
+    options = ("--jobs", 1, "--seeds", 1, "--no-report", "--set", "failures/consumer-pause/for=5s")
+    done = run_in_process("run", "small.yaml", *options, directory=tmp_path)
+    assert done.returncode == 1 and re.search(
+        r"^no-failure +PASS .*\nconsumer-crash +PASS +- ", done.stdout, re.MULTILINE
+    )
+    assert "Check reads applies only under no-failure and consumer-pause." in done.stdout
+    assert "No check applies under consumer-crash." in done.stdout
+
+
 def test_records_need_one_case(run):
     done = run("--records", "records.csv")
     assert done.returncode == 2 and "choose a case" in done.stderr

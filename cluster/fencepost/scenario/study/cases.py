@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.base.fault_catalogue import kind_of
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.failures import KINDS
@@ -23,6 +23,15 @@ class ChosenFailures:
     plans: Sequence[Plan]
     cases: Mapping[str, FailureCase]
     left_out: Mapping[str, str]
+    under: Mapping[str, Sequence[str]]
+    """The kinds of each check that applies only to some."""
+
+    @property
+    def unchecked_kinds(self) -> list[str]:
+        """The kinds to which no check applies, because of `under`."""
+        plans = [(self.cases[plan.variant], plan) for plan in self.plans if plan.variant in self.cases]
+        checked = {case.kind for case, plan in plans if plan.checks}
+        return list(dict.fromkeys(case.kind for case, _ in plans if self.under and case.kind not in checked))
 
 
 def choose_failures(
@@ -59,19 +68,20 @@ def choose_failures(
     by_name = {case.name: case for case in cases}
     _require_same_cases(document, overrides, plans[0], variations)
     if variant is None and failures.is_all:
-        lacking = {by_name[name].kind: reason for name, reason in _lacking(plans[: len(cases)], backends).items()}
+        checked = {kind for kinds in failures.under.values() for kind in kinds}  # these must run, or be rejected
+        lacking = _lacking([case.kind for case in cases if case.kind not in checked], backends)
         plans = [plan for plan in plans if plan.variant in own or by_name[plan.variant or ""].kind not in lacking]
         left_out.update(lacking.items())
-    return ChosenFailures(plans, by_name, left_out)
+    return ChosenFailures(plans, by_name, left_out, failures.under)
 
 
-def _lacking(plans: Sequence[Plan], backends: Sequence[str]) -> dict[str, str]:
-    """Return the reason for each case whose failure one of the backends cannot inject."""
+def _lacking(kinds: Sequence[str], backends: Sequence[str]) -> dict[str, str]:
+    """Return the reason for each kind that one of the backends cannot inject."""
     return {
-        plan.variant or "": f"not available on {backend}"
-        for plan in plans
+        kind: f"not available on {backend}"
+        for kind in kinds
         for backend in backends
-        if BY_VERB[plan.failure_step.verb].why_lacking(backend, ())
+        if kind_of(KINDS[kind].verb).why_lacking(backend, ())
     }
 
 

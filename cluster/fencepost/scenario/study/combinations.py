@@ -36,6 +36,8 @@ class Combination:
     kind: str = ""
     """If the variant is a case of the standard failures, its kind."""
     checks_waits: bool = True
+    limited_checks: tuple[str, ...] = ()
+    """Its checks that apply only under some kinds."""
     seed_offset: int = 0
     """How far its first seed is from the study's, because a variant may state its own."""
     changes: tuple[str, ...] = ()

@@ -85,7 +85,7 @@ class Outcome:
             result.seed,
             result.verdict,
             figures,
-            measured_checks(result, figures),
+            tuple(_in_own_column(check, combination) for check in measured_checks(result, figures)),
             CheckFindings.of(result),
             qualified_label=verdict_label(result),
             remarks=result.remarks,
@@ -178,6 +178,13 @@ def _problem(check: MeasuredCheck) -> str:
     """The check on the changed settings is not the user's own, so its ID would say little."""
     assert check.explanation is not None
     return check.explanation.observed if check.id == SETTINGS_CHECK else f"check {check.id}: {check.outcome}"
+
+
+def _in_own_column(check: MeasuredCheck, combination: Combination) -> MeasuredCheck:
+    """A check that applies only under some kinds needs a column that is empty for the others."""
+    if check.id not in combination.limited_checks or check.margin is None:
+        return check
+    return check._replace(figures=(Figure("checked_time" if check.margin.unit == "s" else "checked_value", check.id),))
 
 
 def _lost_coordinator(result: RunResult) -> str:

@@ -83,6 +83,10 @@ class Study:
     """The reason for each kind of failure that does not run."""
     assumptions: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """What each case of the standard failures assumes."""
+    under: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """The kinds of each check that applies only to some."""
+    unchecked_kinds: Sequence[str] = ()
+    """Those to which no check applies, because of `under`."""
     figures: Sequence[Figure] = ()
     """The figures to show, if the scenario chooses them."""
     checked_figures: frozenset[Figure] = frozenset()
@@ -213,6 +217,8 @@ def plan_study(request: StudyRequest, cases: Cases | None = None) -> Study:
         has_failures=failures is not None,
         left_out={} if failures is None else failures.left_out,
         assumptions={} if failures is None else {name: case.notes for name, case in failures.cases.items()},
+        under={} if failures is None else failures.under,
+        unchecked_kinds=() if failures is None else failures.unchecked_kinds,
         figures=cases.stated.figures,
         checked_figures=frozenset(each for plan in plans for check in plan.checks for each in compared_figures(check)),
         repeats_moments=len(seeds) > 1 and not has_jitter and any(map(_has_exact_steps, plans)),
@@ -257,7 +263,8 @@ def _case(plan: Plan, request: StudyRequest, failures: ChosenFailures | None) ->
     case = Combination(plan.variant, overrides=request.overrides)
     if failures is None or (failure := failures.cases.get(plan.variant or "")) is None:
         return replace(case, changes=plan.changes, varied=plan.varied)
-    return replace(case, kind=failure.kind, checks_waits=not failure.lags)
+    limited = tuple(check.id for check in plan.checks if check.id in failures.under)
+    return replace(case, kind=failure.kind, checks_waits=not failure.lags, limited_checks=limited)
 
 
 def _require_backend(request: StudyRequest, combination: Combination, plan: Plan, backend: World) -> None:

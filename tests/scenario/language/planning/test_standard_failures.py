@@ -43,7 +43,7 @@ def problem_of(document, variant=None):
 def test_every_kind_has_valid_cases_named_after_it_without_optional_steps():
     cases = standard_failures(EXAMPLE).cases
     baseline, *plans = make_all_plans(EXAMPLE)
-    assert list(dict.fromkeys(case.kind for case in cases)) == list(KINDS)
+    assert list(dict.fromkeys(case.kind for case in cases)) == [name for name in KINDS if KINDS[name].is_in_all]
     assert [plan.variant for plan in plans] == [case.name for case in cases if case.name.startswith(case.kind)]
     assert not any(step.is_optional for plan in plans for step in plan.steps)
     assert baseline.steps == ()

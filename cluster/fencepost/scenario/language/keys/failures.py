@@ -1,34 +1,86 @@
-"""The `failures` key of a scenario: which standard failures to try, and their few numbers."""
+"""The `failures` key of a scenario, and the table of its kinds. A new kind needs only an entry in `KINDS`."""
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal, get_args
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
-from pydantic import AfterValidator, BeforeValidator, Field
+from pydantic import AfterValidator, BeforeValidator, Field, create_model
 
+from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.strict_models import Strict
 from fencepost.scenario.language.keys.field_types import DurationUs
 
-StandardKind = Literal[
-    "broker-crash",
-    "broker-silent",
-    "broker-pause",
-    "slow-disk",
-    "broker-restart",
-    "controller-crash",
-    "controller-silent",
-    "zone-crash",
-    "zone-silent",
-    "consumer-crash",
-    "consumer-pause",
-    "deploy",
-]
-KINDS: tuple[StandardKind, ...] = get_args(StandardKind)
-
 FAILURES = "failures"
 FAILURE_STEP = "failure"
 """The ID of the step that is the failure of a case."""
+NO_FAILURE = "no-failure"
+UNDER = "under"
+
+Victim = Literal["nothing", "broker", "all-brokers", "controller", "zone", "member", "deployment"]
+
+
+@dataclass(frozen=True)
+class Kind:
+    """A kind of standard failure. It has a case for each `victim` whose roles differ. `verb` is their step."""
+
+    victim: Victim
+    verb: str
+    options: Mapping[str, object] = field(default_factory=dict)
+    """The step's other keys."""
+    numbers: Mapping[str, str] = field(default_factory=dict)
+    """The durations that a user may change, with their defaults. Each is a key of the step too."""
+    step_keys: Mapping[str, str] = field(default_factory=dict)
+    """The step's key for each number that has another name there."""
+    description: str = ""
+    """What its numbers mean."""
+    has_lagging_cases: bool = False
+    """Whether it can lose the records that followers lack."""
+    is_in_all: bool = True
+
+
+KINDS: Mapping[str, Kind] = {
+    NO_FAILURE: Kind("nothing", "", is_in_all=False),
+    "broker-crash": Kind("broker", "kill", has_lagging_cases=True),
+    "broker-silent": Kind("broker", "isolate"),
+    "broker-pause": Kind("broker", "pause", numbers={"for": "5s"}, description="How long a broker is frozen."),
+    "slow-disk": Kind(
+        "broker",
+        "disk-slow",
+        {"operations": ["write"]},
+        numbers={"latency": "500ms", "for": "10s"},
+        description="How much longer each write takes, and for how long.",
+    ),
+    "broker-restart": Kind(
+        "all-brokers",
+        "rolling-restart",
+        {"up": "1s", "rejoin": "10m"},
+        numbers={"down": "2s"},
+        description="How long each broker stays down.",
+    ),
+    "controller-crash": Kind("controller", "kill"),
+    "controller-silent": Kind("controller", "isolate"),
+    "zone-crash": Kind("zone", "kill", has_lagging_cases=True),
+    "zone-silent": Kind("zone", "isolate"),
+    "consumer-crash": Kind(
+        "member", "kill", numbers={"down": "2s"}, step_keys={"down": "for"}, description="How long a member stays down."
+    ),
+    "consumer-pause": Kind("member", "pause", numbers={"for": "5s"}, description="How long a member is frozen."),
+    "deploy": Kind(
+        "deployment",
+        "rolling-restart",
+        {"surge": "25%", "unavailable": "25%"},  # Kubernetes' defaults
+        numbers={"up": "10s"},
+        description="How long a new instance takes to become ready.",
+    ),
+}
+
+if TYPE_CHECKING:
+    StandardKind = str
+else:
+    StandardKind = Literal[tuple(KINDS)]
 
 _ALL = "all"
 _LENGTH_US_MAX = 600_000_000
@@ -43,62 +95,65 @@ def _length(time_us: int) -> int:
 _Length = Annotated[DurationUs, AfterValidator(_length)]
 
 
-class Pause(Strict):
-    """How long a process is frozen."""
-
-    for_: _Length = 5_000_000
-
-
-class SlowDisk(Strict):
-    """How much longer each write takes, and for how long."""
-
-    latency: _Length = 500_000
-    for_: _Length = 10_000_000
-
-
-class BrokerRestart(Strict):
-    """How long each broker stays down."""
-
-    down: _Length = 2_000_000
-
-
-class ConsumerCrash(Strict):
-    """How long the member stays down."""
-
-    down: _Length = 2_000_000
-
-
-class Deploy(Strict):
-    """How long a new instance takes to become ready."""
-
-    up: _Length = 10_000_000
-
-
-def _kinds(given: object) -> object:
-    if given == _ALL:
-        return None
+def _listed_kinds(given: object, remedy: str = "write a list of kinds, such as [no-failure, deploy]") -> Sequence[str]:
     names = [given] if isinstance(given, str) else given
     if not isinstance(names, list) or not names:
-        raise ValueError("write all, or a list of kinds such as [broker-crash, deploy]")
+        raise ValueError(remedy)
     for name in names:
-        if name not in KINDS:
+        if not isinstance(name, str) or name not in KINDS:
             raise ValueError(f"unknown kind of failure {name!r}{did_you_mean(str(name), KINDS)}")
     return names
 
 
+def _kinds_or_all(given: object) -> Sequence[str] | None:
+    remedy = "write all, or a list of kinds such as [broker-crash, deploy]"
+    return None if given == _ALL else _listed_kinds(given, remedy)
+
+
+KindList = Annotated[
+    list[StandardKind], BeforeValidator(_listed_kinds, json_schema_input_type=StandardKind | list[StandardKind])
+]
+
+
 class Failures(Strict):
-    """The standard failures to try. Each case becomes a variant, in which the failure is the step `failure`."""
+    """The keys of `failures`. The model that validates them adds the numbers of each kind."""
 
     kinds: Annotated[
-        list[StandardKind] | None, BeforeValidator(_kinds, json_schema_input_type=Literal["all"] | list[StandardKind])
+        list[StandardKind] | None,
+        BeforeValidator(_kinds_or_all, json_schema_input_type=Literal["all"] | list[StandardKind]),
     ] = Field(default=None, description="By default, all that apply.")
     at: _Length | None = Field(default=None, description="By default, soon after the clients have started.")
-    broker_pause: Pause = Field(default_factory=Pause)
-    slow_disk: SlowDisk = Field(default_factory=SlowDisk)
-    broker_restart: BrokerRestart = Field(default_factory=BrokerRestart)
-    consumer_crash: ConsumerCrash = Field(default_factory=ConsumerCrash)
-    consumer_pause: Pause = Field(default_factory=Pause)
-    deploy: Deploy = Field(default_factory=Deploy)
+
+    def numbers_us(self, kind: str) -> dict[str, int]:
+        """Return the numbers of a kind, by their keys in its step."""
+        numbers = getattr(self, _attribute(kind)).model_dump(by_alias=True) if KINDS[kind].numbers else {}
+        return {KINDS[kind].step_keys.get(key, key): time_us for key, time_us in numbers.items()}
+
+
+def _attribute(key: str) -> str:
+    return f"{key.replace('-', '_')}_"
+
+
+def _numbers_field(name: str, kind: Kind) -> Any:
+    fields: dict[str, Any] = {_attribute(key): (_Length, parse_duration_us(text)) for key, text in kind.numbers.items()}
+    model = create_model(name.title().replace("-", ""), __base__=Strict, __doc__=kind.description, **fields)
+    return model, Field(default_factory=model)
+
+
+if TYPE_CHECKING:
+    _WithNumbers = Failures
+else:
+    _WithNumbers = create_model(
+        "Failures",
+        __base__=Failures,
+        __doc__="The standard failures to try. Each case is a variant, in which the failure is the step `failure`.",
+        **{_attribute(name): _numbers_field(name, kind) for name, kind in KINDS.items() if kind.numbers},
+    )
+
+
+def default_numbers_us(kind: str) -> dict[str, int]:
+    """Return the numbers of a kind if a scenario states none."""
+    return _WithNumbers().numbers_us(kind)
 
 
 def as_mapping(given: Any) -> Any:
@@ -107,5 +162,5 @@ def as_mapping(given: Any) -> Any:
 
 
 FailuresKey = Annotated[
-    Failures, BeforeValidator(as_mapping, json_schema_input_type=Literal["all"] | list[StandardKind] | Failures)
+    _WithNumbers, BeforeValidator(as_mapping, json_schema_input_type=Literal["all"] | list[StandardKind] | _WithNumbers)
 ]

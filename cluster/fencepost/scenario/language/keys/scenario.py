@@ -18,7 +18,7 @@ from fencepost.scenario.language.keys.client_configs import CLIENT_CONFIGS, role
 from fencepost.scenario.language.keys.clients import Client as Client  # noqa: PLC0414
 from fencepost.scenario.language.keys.cluster import Broker, ClusterSection, Topic
 from fencepost.scenario.language.keys.config_from import ClientFiles
-from fencepost.scenario.language.keys.failures import FailuresKey, StandardKind
+from fencepost.scenario.language.keys.failures import FailuresKey, KindList, StandardKind
 from fencepost.scenario.language.keys.field_types import DurationUs, Flag, Identifier, VerdictWord
 from fencepost.scenario.language.keys.imported import Imported
 from fencepost.scenario.language.keys.lesson import Incident, Lesson
@@ -58,6 +58,8 @@ class Check(Strict):
     """Limits the invariant to one client, by its name or client ID."""
     group: str = ""
     """Limits the invariant to one consumer group."""
+    under: KindList | None = None
+    """With `failures`: the kinds to which it applies, by default all. `no-failure` adds a run without a failure."""
     verdict: VerdictWord = "holds"
     optional: Flag = False
     """If true, the run may pass although an invariant had no evidence, or the backend cannot observe this check."""
@@ -208,6 +210,12 @@ class Scenario(Strict):
             for name, client in given["clients"].items()
         }
         return {**given, "clients": clients}
+
+    @model_validator(mode="after")
+    def _under_needs_failures(self) -> Scenario:
+        if self.failures is None and (check := next((check for check in self.expect if check.under), None)):
+            raise ValueError(f"check {check.id} has `under`, which needs `failures`: add failures: all, or remove it")
+        return self
 
     @field_validator("duration")
     @classmethod

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.failures import FAILURE_STEP, FAILURES, as_mapping
+from fencepost.scenario.language.keys.failures import FAILURE_STEP, FAILURES, UNDER, as_mapping
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
 from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.setting_names import with_setting
@@ -42,6 +42,11 @@ def _without_key(document: Document) -> Document:
     return {key: value for key, value in document.items() if key != FAILURES}
 
 
+def without_under(check: Document) -> Document:
+    """Return a check that applies to any run."""
+    return {key: value for key, value in check.items() if key != UNDER}
+
+
 def with_placeholder(document: Document) -> Document:
     """Return a valid document with a stand-in for the failure, so that all its steps and checks can be planned."""
     steps = document.get("steps", [])
@@ -49,7 +54,8 @@ def with_placeholder(document: Document) -> Document:
         raise ScenarioError([f"steps/{name}: `failures` uses this ID itself: choose another" for name in taken])
     placeholder = {"id": FAILURE_STEP, "at": "0s", "pause": "brokers", "for": "1ms"}
     started = _with_start_times(document, check_schema(document).clients)
-    return _without_key(started) | {"steps": [*steps, placeholder], "duration": "365d"}
+    checks = [without_under(check) for check in document.get("expect", [])]
+    return _without_key(started) | {"steps": [*steps, placeholder], "expect": checks, "duration": "365d"}
 
 
 def _with_start_times(document: Document, clients: Mapping[str, Client]) -> Document:
@@ -65,11 +71,13 @@ def _with_start_times(document: Document, clients: Mapping[str, Client]) -> Docu
 
 
 def without_failure(document: Document) -> Document:
-    """Return a valid document without `failures`. Unless it has the step `failure`, omit what depends on that step."""
-    steps, checks = document.get("steps", []), document.get("expect", [])
-    if any(step["id"] == FAILURE_STEP for step in steps):
-        return _without_key(document)
-    missing = {FAILURE_STEP}
+    """Return a valid document without `failures`. Unless it has the step `failure`, omit what depends on that step.
+
+    A check with `under` is omitted too. The cases to which it applies have removed that key.
+    """
+    steps = document.get("steps", [])
+    checks = [check for check in document.get("expect", []) if check.get(UNDER) is None]
+    missing = {FAILURE_STEP}.difference(step["id"] for step in steps)
     while dependents := {step["id"] for step in steps if _refers_to(step, missing)} - missing:
         missing |= dependents
     kept = {

@@ -7,15 +7,17 @@ of the backlog matters, so the load then goes on until the clients' timeouts hav
 
 from __future__ import annotations
 
-from math import ceil
+from collections.abc import Iterable
+from math import ceil, inf
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
+from fencepost.scenario.language.conditions.metric_arguments import parse_quantile
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.failure_targets import first_brokers, running_clients, written_partitions
-from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
 
 REACTION_US = 3 * US_PER_SECOND
 """The time for the election, rebalance or retry that follows a failure or a timeout."""
@@ -67,6 +69,14 @@ class Loads:
     def of_silent_coordinator(self) -> int:
         """Return the load after which a member that has worked on without its coordinator must have noticed."""
         return self._session_us() + REACTION_US
+
+    def of_percentiles(self, checks: Iterable[PlannedCheck]) -> int:
+        """Return how long the slowest producer takes to send enough records that no percentile is just the maximum."""
+        terms = (term for check in checks if check.expression for term in check.expression.terms if term.is_duration)
+        fractions = (parse_quantile(option) or 0 for term in terms for option in term.options)
+        records = max((1 / (1 - fraction) for fraction in fractions if fraction < 1), default=0)
+        rate = min((client.rate for client in self._clients if client.produce), default=inf)
+        return ceil(records / rate) * US_PER_SECOND
 
     def of_shutdown(self, member: Client) -> int:
         """Return the load after a member is told to stop. With a backlog, it has a whole batch to finish."""

@@ -14,7 +14,6 @@ from fencepost.lab.operations.models import Operation
 from fencepost.lab.spec import ClusterSpec
 from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.document import Document, told_patch
-from fencepost.scenario.language.keys.failures import FAILURE_STEP
 from fencepost.scenario.language.keys.field_types import VerdictWord
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.language.keys.rollout import RestartSettings
@@ -204,18 +203,14 @@ class Plan:
         return client if client in self.scenario.all_clients else client.rpartition("-")[0]
 
     @property
-    def failure_step(self) -> PlannedStep:
-        """The failure of a case of the standard failures."""
-        return next(step for step in self.steps if step.id == FAILURE_STEP)
-
-    @property
     def changes(self) -> tuple[str, ...]:
         """The variant's changes to the base scenario, in the syntax of `--set`."""
         if self.variant is None:
             return ()
         variant = self.scenario.variants[self.variant]
-        if variant.failure is not None and isinstance(steps := variant.patch.get("steps"), dict):
-            return tuple(told_patch({"steps": list(steps.values())}))  # the other changes are those of every case
+        if variant.failure is not None and isinstance(steps := variant.patch.get("steps", {}), dict):
+            added = list(filter(None, steps.values()))
+            return tuple(told_patch({"steps": added})) if added else ()  # the other changes are those of every case
         return tuple(map(saved_override, told_patch(variant.patch)))
 
     @property

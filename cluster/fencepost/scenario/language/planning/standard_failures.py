@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from math import ceil
 from typing import Any
@@ -18,11 +18,13 @@ from fencepost.lab.quantities import parse_duration_us
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, Failures, StandardKind
+from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, NO_FAILURE, UNDER, Failures, StandardKind
+from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.planning import failure_targets as targets
+from fencepost.scenario.language.planning.failure_documents import without_failure, without_under
 from fencepost.scenario.language.planning.failure_loads import REACTION_US, Loads
 from fencepost.scenario.language.planning.failure_own_steps import started_clients
-from fencepost.scenario.language.planning.failure_targets import Target, Zone
+from fencepost.scenario.language.planning.failure_targets import Zone
 from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, PlannedStep, StepTime
 from fencepost.scenario.language.planning.startup import startup_end_us
 
@@ -37,7 +39,9 @@ _JITTER_US = 3 * US_PER_SECOND
 """The longest of the usual heartbeat intervals, so that a failure can come at any phase of one."""
 _FIRST_COMMIT_US = 5 * US_PER_SECOND
 _KUBERNETES_SHARE = 0.25
+_QUIET_US = 10 * US_PER_SECOND
 _ALL_LINKS = "brokers -> brokers"
+_EVERY_CASE = {"timer-phases": "varied", "overtime": True}
 
 Step = dict[str, Any]
 
@@ -71,6 +75,8 @@ class StandardFailures:
     spare_cases: Sequence[FailureCase] = ()
     """The cases with lagging followers whose writers have acks=all. They serve to compare other values."""
     is_all: bool = False
+    under: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """The kinds of each check that applies only to some."""
 
 
 @dataclass(frozen=True)
@@ -103,9 +109,9 @@ def lag_step(crash_us: int, lag_us: int = LAG_US, link: str = _ALL_LINKS) -> Ste
     return {"id": "followers-lag", "hold": link, "apis": ["Fetch"], **times}
 
 
-def roll_options(down_us: int) -> Step:
-    """Return the options of a rolling restart that waits for each broker to be back in sync."""
-    return {"down": time_text(down_us), "up": "1s", "rejoin": "10m"}
+def kind_options(kind: StandardKind, numbers_us: Mapping[str, int]) -> Step:
+    """Return the keys of a kind's step, apart from its verb."""
+    return {key: time_text(time_us) for key, time_us in numbers_us.items()} | dict(KINDS[kind].options)
 
 
 def outage_us(configs: Configs) -> int:
@@ -124,27 +130,37 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
         )
     if plan.scenario.overtime is False:
         raise ScenarioError(["overtime: `failures` needs it, to see how long each wait lasts: remove overtime: false"])
-    generator = _Generator(plan, wanted, document)
+    under = {check.id: check.under for check in check_schema(document).expect if check.under}
+    generator = _Generator(plan, wanted, document, under)
     generator.require_started_clients()
     generator.require_load()
-    cases: list[FailureCase] = []
-    left_out: dict[StandardKind, str] = {}
-    for kind in KINDS:
-        if wanted.kinds is not None and kind not in wanted.kinds:
-            continue
-        if reason := generator.obstacle(kind):
-            left_out[kind] = reason
-        else:
-            cases += generator.cases(kind)
+    chosen = set(wanted.kinds or (name for name, kind in KINDS.items() if kind.is_in_all))
+    chosen.update(NO_FAILURE for kinds in under.values() if NO_FAILURE in kinds)
+    left_out = {kind: reason for kind in KINDS if kind in chosen and (reason := generator.obstacle(kind))}
     if wanted.kinds is not None and left_out:
         raise ScenarioError([f"failures: {kind} does not apply: {reason}" for kind, reason in left_out.items()])
+    _require_tried(under, chosen, left_out)
+    cases = [case for kind in KINDS if kind in chosen and kind not in left_out for case in generator.cases(kind)]
     spare = [case for case in cases if case.is_spare]
-    return StandardFailures([case for case in cases if case not in spare], left_out, spare, wanted.kinds is None)
+    return StandardFailures([case for case in cases if case not in spare], left_out, spare, wanted.kinds is None, under)
+
+
+def _require_tried(under: Mapping[str, Sequence[str]], chosen: Collection[str], left_out: Mapping[str, str]) -> None:
+    """A check would seem to hold under a kind that never ran."""
+    problems = []
+    for check, kinds in under.items():
+        for kind in kinds:
+            if kind in left_out:
+                problems.append(f"expect/{check}/under: {kind} is not tried, because {left_out[kind]}: remove it here")
+            elif kind not in chosen:
+                problems.append(f"expect/{check}/under: {kind} is not tried: add it to `failures`, or remove it here")
+    if problems:
+        raise ScenarioError(problems)
 
 
 class _Generator:
-    def __init__(self, plan: Plan, wanted: Failures, document: Document) -> None:
-        self._plan, self._wanted, self._document = plan, wanted, document
+    def __init__(self, plan: Plan, wanted: Failures, document: Document, under: Mapping[str, Sequence[str]]) -> None:
+        self._plan, self._wanted, self._document, self._under = plan, wanted, document, under
         self._loads = Loads(plan)
         self._clients = targets.running_clients(plan)
         self._jitter_us = plan.scenario.step_jitter if "step-jitter" in document else _JITTER_US
@@ -188,18 +204,23 @@ class _Generator:
 
     def obstacle(self, kind: StandardKind) -> str:
         """Return why a kind does not apply, or nothing."""
-        if kind in ("zone-crash", "zone-silent") and not targets.zones(self._plan):
+        victim = KINDS[kind].victim
+        if victim == "zone" and not targets.zones(self._plan):
             return "no node has a rack"
-        if kind == "deploy" and not targets.deployments(self._plan):
+        if victim == "deployment" and not targets.deployments(self._plan):
             return "no client is in a group"
-        if kind in ("consumer-crash", "consumer-pause") and not targets.group_members(self._plan):
+        if victim == "member" and not targets.group_members(self._plan):
             return "no client is in a group"
         return ""
 
     def cases(self, kind: StandardKind) -> list[FailureCase]:
         """Return the cases of a kind that applies."""
+        if kind == NO_FAILURE:
+            return [self._without_failure()]
         failures = list(self._failures(kind))
-        if kind in ("broker-crash", "zone-crash") and self._replicating_producers():
+        if not KINDS[kind].has_lagging_cases:
+            return [self._case(kind, failure) for failure in failures]
+        if self._replicating_producers():
             lagging = (failure for failure in failures if self._hits_brokers(kind, failure))
             failures += [replace(failure, target=f"{failure.target}-lagging", lags=True) for failure in lagging]
         for name, client in self._plan.stated_clients.items():
@@ -212,12 +233,12 @@ class _Generator:
 
         The responses are held, because a fetch that is already waiting would replicate the next batch.
         """
-        if kind == "broker-crash":
+        if KINDS[kind].victim == "broker":
             partition = f"{copier.to}-{targets.written_partitions(self._plan, copier)[0]}"
             load_us = self._loads.of_nodes(is_silent=False, has_controller=self._plan.cluster.combined)
-            link, crash = f"leader({partition}) -> followers({partition})", {"kill": f"leader({partition})"}
+            link, crash = f"leader({partition}) -> followers({partition})", self._step(kind, f"leader({partition})")
             yield _Failure(f"{name}-lagging", crash, load_us, lags=True, copier=name, stalled=link)
-        elif kind == "zone-crash":
+        elif KINDS[kind].victim == "zone":
             for failure in self._failures(kind):
                 racks = self._plan.cluster.racks
                 if brokers := [one for one in targets.first_brokers(self._plan) if racks.get(one) == failure.target]:
@@ -238,50 +259,41 @@ class _Generator:
 
     def _hits_brokers(self, kind: StandardKind, failure: _Failure) -> bool:
         racks = {broker.rack for broker in self._plan.cluster.brokers if not broker.joins_later}
-        return kind == "broker-crash" or failure.target in racks
+        return KINDS[kind].victim != "zone" or failure.target in racks
+
+    def _step(self, kind: StandardKind, selector: str | list[str]) -> Step:
+        return {KINDS[kind].verb: selector, **kind_options(kind, self._wanted.numbers_us(kind))}
 
     def _failures(self, kind: StandardKind) -> Iterator[_Failure]:
-        plan, wanted, loads = self._plan, self._wanted, self._loads
-        is_silent = kind in ("broker-silent", "controller-silent", "zone-silent")
-        verb = "isolate" if is_silent else "kill"
-        match kind:
-            case "broker-crash" | "broker-silent":
+        plan, loads, numbers_us = self._plan, self._loads, self._wanted.numbers_us(kind)
+        is_silent, lasts_us = KINDS[kind].verb == "isolate", numbers_us.get("for", 0)
+        match KINDS[kind].victim:
+            case "broker":
                 for target in self._brokers:
                     load_us = loads.of_nodes(is_silent=is_silent, has_controller=plan.cluster.combined)
                     if is_silent and target.is_coordinator:
                         load_us = max(load_us, loads.of_silent_coordinator())
-                    yield _Failure(target.name, {verb: target.selector}, load_us)
-            case "controller-crash" | "controller-silent":
-                yield _Failure(
-                    "", {verb: "active-controller"}, loads.of_nodes(is_silent=is_silent, has_controller=True)
-                )
-            case "zone-crash" | "zone-silent":
-                yield from (self._zone_loss(zone, is_silent=is_silent) for zone in targets.zones(plan))
-            case "broker-pause":
-                for target in self._brokers:
-                    yield _temporary(target, {"pause": target.selector}, wanted.broker_pause.for_)
-            case "slow-disk":
-                options = {"operations": ["write"], "latency": time_text(wanted.slow_disk.latency)}
-                for target in self._brokers:
-                    yield _temporary(target, {"disk-slow": target.selector, **options}, wanted.slow_disk.for_)
-            case "broker-restart":  # the run waits for the end of this step, which takes at least this long
+                    load_us = lasts_us + REACTION_US if lasts_us else load_us
+                    yield _Failure(target.name, self._step(kind, target.selector), load_us, lasts_us)
+            case "controller":
+                load_us = loads.of_nodes(is_silent=is_silent, has_controller=True)
+                yield _Failure("", self._step(kind, "active-controller"), load_us)
+            case "zone":
+                yield from (self._zone_loss(kind, zone, is_silent=is_silent) for zone in targets.zones(plan))
+            case "all-brokers":  # the run waits for the end of a roll, which takes at least this long
                 brokers = targets.first_brokers(plan)
                 selector = "brokers" if len(brokers) == len(plan.cluster.brokers) else brokers
-                roll = {"rolling-restart": selector, **roll_options(wanted.broker_restart.down)}
-                lasts_us = (wanted.broker_restart.down + US_PER_SECOND) * len(brokers)
-                yield _Failure("", roll, lasts_us, lasts_us)
-            case "consumer-crash":
+                lasts_us = lasts_us or (numbers_us.get("down", 0) + US_PER_SECOND) * len(brokers)
+                yield _Failure("", self._step(kind, selector), lasts_us, lasts_us)
+            case "member":
+                load_us = lasts_us + (loads.of_members() if KINDS[kind].verb == "kill" else REACTION_US)
                 for target in targets.member_targets(plan):
-                    crash = _temporary(target, {"kill": target.selector}, wanted.consumer_crash.down)
-                    yield replace(crash, load_us=crash.lasts_us + loads.of_members())
-            case "consumer-pause":
-                for target in targets.member_targets(plan):
-                    yield _temporary(target, {"pause": target.selector}, wanted.consumer_pause.for_)
-            case "deploy":
-                yield from (self._deployment(name, count) for name, count in targets.deployments(plan).items())
+                    yield _Failure(target.name, self._step(kind, target.selector), load_us, lasts_us)
+            case "deployment":
+                yield from (self._deployment(kind, name, count) for name, count in targets.deployments(plan).items())
 
-    def _zone_loss(self, zone: Zone, *, is_silent: bool) -> _Failure:
-        action: Step = {"isolate" if is_silent else "kill": [*zone.nodes, *zone.clients]}
+    def _zone_loss(self, kind: StandardKind, zone: Zone, *, is_silent: bool) -> _Failure:
+        action = self._step(kind, [*zone.nodes, *zone.clients])
         further = []
         if zone.clients and is_silent:  # they are cut off by then, so nobody sees their connections close
             further = [{"id": "lost-clients", "after": FAILURE_STEP, "kill": list(zone.clients), "lost": True}]
@@ -298,11 +310,9 @@ class _Generator:
             load_us = max(load_us, self._loads.of_members())
         return _Failure(zone.name, action, load_us, further_steps=further, note=note)
 
-    def _deployment(self, name: str, count: int) -> _Failure:
-        up_us, share = self._wanted.deploy.up, f"{_KUBERNETES_SHARE:.0%}"
+    def _deployment(self, kind: StandardKind, name: str, count: int) -> _Failure:
         at_once = ceil(count * _KUBERNETES_SHARE) + int(count * _KUBERNETES_SHARE)
-        lasts_us = ceil(count / at_once) * up_us
-        action = {"rolling-restart": name, "surge": share, "unavailable": share, "up": time_text(up_us)}
+        lasts_us, action = ceil(count / at_once) * self._wanted.numbers_us(kind)["up"], self._step(kind, name)
         client = self._plan.stated_clients[name]
         changes = {} if client.instances else {"clients": {name: {"instances": 1}}}
         return _Failure(name, action, lasts_us + self._loads.of_shutdown(client), lasts_us, changes=changes)
@@ -319,25 +329,57 @@ class _Generator:
         steps += (_first_records(name, records, steps[0]["id"]) for name, records in sparse.items())
         end_us = at_us + max(failure.load_us, failure.lasts_us + self._loads.round_us)
         own_ends_us = (_end_us(step, self._plan, at_us, failure.lasts_us) for step in self._plan.steps)
-        windows_us = (_window_end_us(check, self._plan, at_us, failure.lasts_us) for check in self._plan.checks)
+        windows_us = (_window_end_us(check, self._plan, at_us, failure.lasts_us) for check in self._checks_under(kind))
         stated_us = parse_duration_us(self._document.get("duration", "0s"))
         patch = {
             "duration": time_text(max(end_us, stated_us, *own_ends_us, *windows_us)),
             "steps": {step["id"]: step for step in steps},
             **failure.changes,
         }
-        defaults = {"step-jitter": time_text(_JITTER_US), "timer-phases": "varied", "overtime": True}
-        patch |= {key: value for key, value in defaults.items() if key not in self._document}
+        patch |= self._unless_stated({"step-jitter": time_text(_JITTER_US), **_EVERY_CASE})
         name = f"{kind}-{failure.target}".removesuffix("-")
+        checks = [check for check in self._checks_under(kind) if _judges_records(check) or not failure.lags]
         if not failure.lags:
-            self._require_windows(name, at_us, at_us + self._jitter_us + failure.lasts_us)
-        elif of_waits := [check.id for check in self._plan.checks if not _judges_records(check)]:
-            patch["expect"] = dict.fromkeys(of_waits)
+            self._require_windows(checks, name, at_us, at_us + self._jitter_us + failure.lasts_us)
+        patch |= self._with_only(checks)
         notes = [failure.note]
         if sparse:
             notes.append(f"So that no failure falls between two records, {listed(list(sparse))} sent some as it began.")
         is_spare = failure.lags and not self._has_weak_acks(failure)
         return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare)
+
+    def _without_failure(self) -> FailureCase:
+        """Return the case that has only the scenario's own steps. It omits what refers to the failure."""
+        stated = self._document | {"expect": [without_under(check) for check in self._document.get("expect", [])]}
+        kept = without_failure(stated)
+        kept_ids = {check["id"] for check in kept["expect"]}
+        if dependent := [name for name, kinds in self._under.items() if NO_FAILURE in kinds and name not in kept_ids]:
+            problem = f"{NO_FAILURE} has no step {FAILURE_STEP}, to which this check refers: remove one of the two"
+            raise ScenarioError([f"expect/{name}/under: {problem}" for name in dependent])
+        checks = [check for check in self._checks_under(NO_FAILURE) if check.id in kept_ids]
+        omitted = [step["id"] for step in stated.get("steps", []) if step not in kept["steps"]]
+        own_ends_us = (_end_us(step, self._plan, 0, 0) for step in self._plan.steps if step.id not in omitted)
+        windows_us = (_window_end_us(check, self._plan, 0, 0) for check in checks)
+        end_us = self._at_us + max(_QUIET_US, self._loads.round_us, self._loads.of_percentiles(checks))
+        stated_us = parse_duration_us(self._document.get("duration", "0s"))
+        patch = {"duration": time_text(max(end_us, stated_us, *own_ends_us, *windows_us))}
+        patch_of_steps = {"steps": dict.fromkeys(omitted)} if omitted else {}
+        return FailureCase(
+            NO_FAILURE, NO_FAILURE, patch | patch_of_steps | self._unless_stated(_EVERY_CASE) | self._with_only(checks)
+        )
+
+    def _unless_stated(self, defaults: Document) -> Document:
+        return {key: value for key, value in defaults.items() if key not in self._document}
+
+    def _checks_under(self, kind: StandardKind) -> list[PlannedCheck]:
+        return [check for check in self._plan.checks if kind in self._under.get(check.id, [kind])]
+
+    def _with_only(self, checks: Sequence[PlannedCheck]) -> Document:
+        """Return the patch that removes all other checks. A case is an ordinary scenario, so it has no `under`."""
+        kept = {check.id for check in checks}
+        changes: Document = {check.id: None for check in self._plan.checks if check.id not in kept}
+        changes |= {name: {UNDER: None} for name in self._under if name in kept}
+        return {"expect": changes} if changes else {}
 
     def _lag_steps(self, failure: _Failure, crash_us: int) -> list[Step]:
         """Return the steps before a crash with lagging followers.
@@ -353,10 +395,10 @@ class _Generator:
         del lag["at"]
         return [input_waits, lag | {"after": f"input-waits + {time_text(self._lag_us)}"}]
 
-    def _require_windows(self, case: str, first_us: int, last_us: int) -> None:
+    def _require_windows(self, checks: Sequence[PlannedCheck], case: str, first_us: int, last_us: int) -> None:
         """A check that ends before a failure, or begins after it, would pass without having seen it."""
         problems = []
-        for check in self._plan.checks:
+        for check in checks:
             since, until = check.between or (None, None)
             begins_late = since is not None and not since.step and since.plus_us > first_us
             ends_early = until is not None and not until.step and until.plus_us <= last_us
@@ -367,10 +409,6 @@ class _Generator:
                 )
         if problems:
             raise ScenarioError(problems)
-
-
-def _temporary(target: Target, action: Step, lasts_us: int) -> _Failure:
-    return _Failure(target.name, {**action, "for": time_text(lasts_us)}, lasts_us + REACTION_US, lasts_us)
 
 
 def _first_records(producer: str, records: int, after: str) -> Step:

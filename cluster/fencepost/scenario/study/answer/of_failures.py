@@ -10,6 +10,7 @@ from fencepost.analysis.report.figures.definitions import LOST
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords, worst
 from fencepost.analysis.wording import count, listed, some_of
 from fencepost.base.plain_text import shown
+from fencepost.scenario.language.keys.failures import NO_FAILURE
 from fencepost.scenario.study.answer.answer import Findings
 from fencepost.scenario.study.answer.rows import RowGroup, Rows
 from fencepost.scenario.study.outcome import CRASHED, Outcome
@@ -27,9 +28,9 @@ def findings_of_failures(rows: Rows) -> Findings:
         parts = [(reason, groups)]
     elif rows.study.variations:
         reason = _passing_values(by_values)
-        parts = [(f"{values}: {_finding(own)}", own) for values, own in by_values.items()]
+        parts = [(f"{values}: {_finding(own, rows)}", own) for values, own in by_values.items()]
     else:
-        reason = _finding(groups)
+        reason = _finding(groups, rows)
         parts = [(reason, groups)]
     headline = [[finding, *_losses(own)] for finding, own in parts]
     verdicts = [worst(group.verdict for group in own) for _, own in parts]
@@ -69,14 +70,17 @@ def _passing_values(by_values: dict[str, list[RowGroup]]) -> str:
     return f"{rest} {some_of(passing)} did." if passing else rest
 
 
-def _finding(groups: Sequence[RowGroup]) -> str:
-    of_kinds = [group.verdict for group in groups if group.combinations[0].kind]
+def _finding(groups: Sequence[RowGroup], rows: Rows) -> str:
+    of_kinds = [group.verdict for group in groups if group.combinations[0].kind not in ("", NO_FAILURE)]
     of_own = [group.verdict for group in groups if not group.combinations[0].kind]
-    verdict = worst([*of_kinds, *of_own])
+    of_quiet = [group.verdict for group in groups if group.combinations[0].kind == NO_FAILURE]
+    verdict = worst(group.verdict for group in groups)
     parts = [(of_kinds, f"{count(len(of_kinds), 'kind')} of failure"), (of_own, count(len(of_own), "own variant"))]
+    quiet = [NO_FAILURE] if verdict in of_quiet else []
     if verdict is PASS:
-        return f"{_passed_checks(groups)} under {' and '.join(total for own, total in parts if own)}."
-    subject = " and ".join(f"{own.count(verdict)} of {total}" for own, total in parts if verdict in own)
+        scope = " where it applies," if rows.study.under else ""
+        return f"{_passed_checks(groups)}{scope} under {listed([*quiet, *(total for own, total in parts if own)])}."
+    subject = listed([*quiet, *(f"{own.count(verdict)} of {total}" for own, total in parts if verdict in own)])
     return f"{subject} {'broke a check' if verdict is FAIL else 'could not be decided'}."
 
 
@@ -122,10 +126,13 @@ def _notes(rows: Rows) -> Iterator[str]:
         kinds_by_reason.setdefault(reason, []).append(kind)
     if left_out := "; ".join(f"{', '.join(kinds)} ({reason})" for reason, kinds in kinds_by_reason.items()):
         yield f"Left out: {left_out}."
+    yield " ".join(f"Check {name} applies only under {listed(list(kinds))}." for name, kinds in study.under.items())
+    if study.unchecked_kinds:
+        yield f"No check applies under {listed(list(study.unchecked_kinds))}."
     ran = [combination for group in rows.groups if group.outcomes for combination in group.combinations]
     yield " ".join(dict.fromkeys(note for case in ran for note in study.assumptions.get(case.name, ())))
     if not all(case.checks_waits for case in ran):
         yield "In the cases named -lagging, followers lag before the crash, and waits are not judged."
-    if not any(outcome.limits_outages for outcome in outcomes):
+    if not any(outcome.limits_outages for outcome in outcomes) and not study.under:
         yield "No check limits a wait. Add one, such as finally: delay(CLIENT) < 15s."
     yield f"Each row is the worst of its targets and of {count(len(study.seeds), 'seed')}."
