@@ -16,6 +16,8 @@ from tempfile import TemporaryDirectory
 
 from tests.bench import parcel_services
 
+from fencepost.base.trace.events import RecordConsumed
+from fencepost.base.trace.selection import select
 from fencepost.scenario import make_plan, run_in_simulation
 
 SETTLED = 7 * parcel_services.RATE
@@ -32,13 +34,14 @@ FAULTS = {
 
 def scenario(clients: dict, fault: str) -> dict:
     config = {"offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
-    cluster = {"brokers": 3, "controllers": 1, "config": config, "topics": {"scans": TOPIC, "events": TOPIC}}
+    topics = {"scans": TOPIC, "events": TOPIC, "__consumer_offsets": TOPIC}  # b1 is always the coordinator, too
+    cluster = {"brokers": 3, "controllers": 1, "config": config, "topics": topics}
     steps = FAULTS[fault]
     return {"lab": "v2", "name": "parcels", "duration": "40s", "cluster": cluster, "clients": clients, "steps": steps}
 
 
 def modeled(fault: str, commit: str) -> tuple[bool, bool, float]:
-    """Return whether records are lost, whether they are repeated, and the longest wait."""
+    """Return whether records are lost, whether the tracker gets one twice, and the longest wait."""
     member = {"library": "librdkafka", "config": parcel_services.MEMBER}
     load = {"rate": f"{parcel_services.RATE}/s", "count": parcel_services.COUNT}
     clients = {
@@ -48,12 +51,13 @@ def modeled(fault: str, commit: str) -> tuple[bool, bool, float]:
     }
     expect = [
         {"finally": "copied-at-least-once"},
-        {"finally": "copied-exactly-once"},
         {"always": "delay(gateway -> group:tracker) < 60s", "between": ["7s", "end"]},
     ]
     run = run_in_simulation(make_plan({**scenario(clients, fault), "expect": expect}), 1, "")
-    kept, once, tracked = run.result.checks[:3]
-    return kept.violation_count > 0, once.violation_count > kept.violation_count, tracked.margin.figure
+    kept, tracked = run.result.checks[:2]
+    reads = (read.event for read in select(run.trace, RecordConsumed) if read.node == "tracker")
+    origins = [read.value.partition("@")[0] for read in reads]
+    return kept.violation_count > 0, len(set(origins)) < len(origins), tracked.margin.figure
 
 
 def real(fault: str, commit: str, folder: Path) -> tuple[bool, bool, float]:
