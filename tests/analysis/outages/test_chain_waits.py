@@ -6,9 +6,12 @@ from math import ceil
 from random import Random
 
 import pytest
+import typer
+from typer.testing import CliRunner
 
 from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent
 from fencepost.base.trace.selection import select
+from fencepost.cli.experiments import run as run_command
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
 from fencepost.scenario.run.output.records import records_of
 
@@ -63,6 +66,17 @@ def test_chain_covers_both_hops_and_its_account_names_each_service() -> None:
     ]
     rows = [row for row in records_of(run) if row["client"] == "gateway"]
     assert max(row["arrived_s"] - row["sent_s"] for row in rows) == pytest.approx(account.wait_s, abs=0.002)
+
+
+@pytest.mark.thorough
+def test_table_keeps_the_wait_of_a_chain_that_holds(tmp_path) -> None:
+    """In the first row, it is as long as the wait of a group."""
+    file = tmp_path / "chain.yaml"
+    file.write_text(f"{CHAIN}{PAUSES.replace('=', ': ')}\nexpect: [{{finally: 'delay({WHOLE}) < 9s'}}]")
+    arguments = "--set", "duration=6s", "--vary", "steps/step-2/for=1ms,2500ms", "--jobs", "1", "--no-report"
+    run_command.register(app := typer.Typer())
+    output = CliRunner().invoke(app, [str(file), *arguments]).stdout
+    assert "4.0 s" in next(line for line in output.splitlines() if line.startswith("2500ms"))
 
 
 @pytest.mark.thorough

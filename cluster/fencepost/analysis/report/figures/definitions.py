@@ -345,6 +345,8 @@ class Figure(NamedTuple):
 
 
 LOST = Figure("lost")
+CHAIN = "chain"
+"""The role of a checked time that covers several clients, so that no client's wait stands for it."""
 WRITE_WAIT, READ_WAIT = Figure("wait", role="producer"), Figure("wait", role="reader")
 TOTALS = {total.name: total for total in map(Figure, DEFINITIONS)}
 """The figures of a whole run, by name."""

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import replace
 from typing import NamedTuple
 
-from fencepost.analysis.report.figures.definitions import LOST, Figure
+from fencepost.analysis.report.figures.definitions import CHAIN, LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures, in_order, waits_by_role
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import single_block_lines, table_lines
@@ -82,6 +82,8 @@ def repeated_times(table: Table, columns: Collection[Figure], chosen: Collection
 
 def _repeats(table: Table, term: Figure, figure: Figure) -> bool:
     """Whether a check's time adds nothing to a figure. In a row that passed, it may also include the start-up."""
+    if term.role == CHAIN:
+        return False
     scale = 1000 if figure.definition.unit == "s" else 1
     is_ever_equal = False
     for row in table.rows:

@@ -13,7 +13,7 @@ from fencepost.analysis.outages.queries.chains import Chain
 from fencepost.analysis.outages.queries.limits import longest_wait
 from fencepost.analysis.outages.wait_times import Window
 from fencepost.analysis.report import CheckResult
-from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.analysis.report.figures.definitions import CHAIN, Figure
 from fencepost.analysis.report.result import CheckedWait
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.conditions.comparisons import Value
@@ -188,7 +188,7 @@ def worst_values(check: PlannedCheck, firings: Sequence[CheckResult]) -> tuple[t
 
 def _term_figure(check: PlannedCheck, term: Term, title: str) -> Figure:
     window = f" during {check.repeats or check.id}" if check.moments or check.within_us is not None else ""
-    return Figure(_figure_kind(term), title + window)
+    return Figure(_figure_kind(term), title + window, CHAIN if term.chain else "")
 
 
 def _is_decided_by_lowest(check: PlannedCheck, term: Term) -> bool:
