@@ -37,7 +37,7 @@ from fencepost.scenario.study.outcome_set import OutcomeSet
 from fencepost.scenario.study.ranges.values import is_range
 from fencepost.scenario.study.running import Done, Job, Launch, Workers, run_study, simulate
 from fencepost.scenario.study.study import Study, StudyRequest, plan_study
-from fencepost.scenario.study.variations import value_text, variations_of
+from fencepost.scenario.study.variations import settled_by, value_text, variations_of
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import TuneResult
 from fencepost.scenario.tune.running import Progress, run_search
@@ -164,6 +164,7 @@ def _study(
 ) -> Study:
     """Return the study of a call. `options` are those of a `StudyRequest`."""
     file, document = _load(scenario)
+    document = settled_by(options.get("variations", ()), document)
     request = StudyRequest(document=document, **options)
     plan, overrides = _planned(document, request.variant, settings or {})
     has_stated_sweep = may_state_sweep and (plan.scenario.sweep is not None or request.seeds is None)

@@ -71,6 +71,9 @@ def _add_reading(inventory: Inventory, reading: Reading, source: str, sides: Col
     for setting in reading.settings:
         if setting.name in LIBRDKAFKA_ONLY and library == "java" and reading.library is None:
             notes.cannot_apply(_NEEDS_LIBRDKAFKA, setting.name)
+    for setting in reading.listener.values():
+        if not setting.is_implied:
+            notes.omit("only config-from reads it", setting.place.key)
     for _, reason, key in reading.unused:
         notes.omit(reason, key)
     sides = sides or _sides(reading, inventory)

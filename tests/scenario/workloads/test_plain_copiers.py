@@ -85,6 +85,23 @@ def test_failed_send_is_dropped_unless_the_copier_commits_after_it(library: str)
 
 
 @pytest.mark.thorough
+def test_commit_after_the_work_does_not_wait_for_the_sends() -> None:
+    after_work, crash = "clients/router/commit=after-work", "{at: 6s, kill: router, for: 2s}"
+    run = run_with(after_work, f"steps=[{HELD}, {crash}]")
+    assert "kept" in violated(run)
+    assert "commit=after-work" in causes(run)
+    assert not violated(run_with(after_work, f"steps=[{HELD}]"))
+
+
+@pytest.mark.thorough
+def test_commit_of_each_record_leaves_nothing_to_repeat_after_a_crash_within_a_batch() -> None:
+    backlog = "clients/gateway/rate=200/s", "clients/gateway/count=20", "clients/router/work=300ms"
+    overrides = AFTER, *backlog, "steps=[{at: 4s, kill: router, for: 1s}]"
+    assert violated(run_with(*overrides)) == {"once"}
+    assert not violated(run_with(*overrides, "clients/router/commit-each=record"))
+
+
+@pytest.mark.thorough
 def test_crash_before_a_commit_repeats_output_and_a_graceful_restart_does_not() -> None:
     run = run_with("steps=[{at: 5s, kill: router, for: 1s}]")
     assert violated(run) == {"once"}

@@ -141,7 +141,7 @@ def run(
     from fencepost.scenario import ScenarioError
     from fencepost.scenario.study.running import Workers
     from fencepost.scenario.study.study import StudyRequest, cases_of, plan_study
-    from fencepost.scenario.study.variations import parse_variation
+    from fencepost.scenario.study.variations import parse_variation, settled_by
 
     if (folder := saved_run_folder(file)) is not None:
         file = folder / "scenario.yaml"
@@ -174,12 +174,13 @@ def run(
     )
     overrides = tuple(override or ())
     try:
+        document, variations = load(file), list(map(parse_variation, vary or ()))
         request = StudyRequest(
-            document=load(file),
+            document=settled_by(variations, document),
             variant=variant,
             has_all_variants=all_variants,
             overrides=overrides,
-            variations=list(map(parse_variation, vary or ())),
+            variations=variations,
             has_stated_sweep=sweep,
             seed=seed,
             seeds=None if why else seeds,

@@ -9,7 +9,11 @@ from dataclasses import dataclass
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.client_files.precedence import without_unknown
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.keys.config_from import CLIENT_FILES
 from fencepost.scenario.language.planning.plan import Plan
+from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.study.ranges.values import is_range
 
 _TOKEN = re.compile(r""""(?:\\.|[^"\\])*"|'[^']*'|.""", re.DOTALL)
@@ -59,6 +63,13 @@ def variations_of(values_by_name: Mapping[str, Sequence[object]]) -> list[Variat
         else:
             raise ScenarioError([f"sweep/vary/{name}: write a list, such as [1, all], or a range, such as 1s..60s"])
     return variations
+
+
+def settled_by(variations: Sequence[Variation], document: Document) -> Document:
+    """Return a scenario that need not state a varied setting which its clients' files leave unknown."""
+    if CLIENT_FILES not in document:
+        return document
+    return without_unknown(document, [path for each in variations for path in full_paths(each.name, document)])
 
 
 def value_text(value: object) -> str:

@@ -21,7 +21,7 @@ _HARDWARE_SECTIONS = ("storage", "restarts", "capacity", "network")
 _CLUSTER_SECTIONS = ("features", "legacy", *_HARDWARE_SECTIONS)
 _CLUSTER_KEYS = ("profile", "version", "combined")
 _WORKLOAD_KEYS = ("work", "lifetime", "size", "timestamp", "poison", "abort-every", "release", "reject", "rack")
-_CLIENT_KEYS = ("acks", "commit", "on-revoke", "on-poison", "partitioner", "library", *_WORKLOAD_KEYS)
+_CLIENT_KEYS = ("acks", "commit", "commit-each", "on-revoke", "on-poison", "partitioner", "library", *_WORKLOAD_KEYS)
 """The settings of a workload. Its other keys say what it is, and have no neutral default."""
 
 

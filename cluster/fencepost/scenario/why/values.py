@@ -95,6 +95,7 @@ def _client_default(client: Client, key: str) -> object:
     of_workload = {
         "acks": client.acks,
         "commit": "automatic" if client.commits_automatically else client.commit,
+        "commit-each": client.commit_each,
         "on-revoke": client.on_revoke,
         "on-poison": client.on_poison,
         "work": "0s",

@@ -86,8 +86,8 @@ class GroupConsumer(ConsumerWorkload):
             if records and client.commit == "before":
                 await self._commit(consumer, client)
             unprocessed.extend(records)
-            membership.batch = records if client.commit == "after" else ()
-            is_complete = await self._process(unprocessed, exit_s)
+            membership.batch = () if client.commit == "before" else records
+            is_complete = await self._process(consumer, unprocessed, exit_s)
             membership.batch = ()
             if not is_complete:
                 is_lifetime_over = loop.time() >= exit_s
@@ -98,12 +98,12 @@ class GroupConsumer(ConsumerWorkload):
                 self.emit(
                     WorkloadFailed(f"takes longer for a batch than max.poll.interval.ms={poll_interval_s * 1000:.0f}")
                 )
-            if client.commit == "after" and loop.time() >= eviction_s:
+            if client.commit != "before" and loop.time() >= eviction_s:
                 self.problem = "a batch takes longer than max.poll.interval.ms"
                 if client.library == "java" or client.has_member_epochs:  # librdkafka has not left such a group yet
                     await self._commit(consumer, client)
                 continue
-            if records and client.commit == "after":
+            if records and client.commit != "before":
                 await self._commit(consumer, client)
             if membership.has_joined:
                 await self.check_recovery(consumer)
@@ -113,7 +113,7 @@ class GroupConsumer(ConsumerWorkload):
         """Java's `poll` retries whatever can be retried, so any exception ends the application."""
         return self.client.library == "java" or self.library.code_of(error) is ErrorCode.GROUP_AUTHORIZATION_FAILED
 
-    async def _process(self, records: deque[Any], exit_s: float) -> bool:
+    async def _process(self, consumer: Any, records: deque[Any], exit_s: float) -> bool:
         """Process and remove the records of a batch. Return False if the application exits in the middle of it."""
         clock = asyncio.get_running_loop().time
         await asyncio.sleep(0)
@@ -129,6 +129,8 @@ class GroupConsumer(ConsumerWorkload):
                 return False
             if not await self._finish_record(records.popleft()):
                 return False
+            if records and self.client.commit_each == "record" and self.client.commit != "before":
+                await self._commit(consumer, self.client, records)
         return True
 
     async def _finish_record(self, record: Any) -> bool:
@@ -136,11 +138,11 @@ class GroupConsumer(ConsumerWorkload):
         self.report_processed(record)
         return True
 
-    async def _commit(self, consumer: Any, client: Client) -> None:
+    async def _commit(self, consumer: Any, client: Client, unprocessed: Sequence[Any] = ()) -> None:
         self._is_busy = False  # a commit that blocks forever is not progress
         if not client.commits_automatically:
             with suppress(self.library.error):  # the partition's next owner resumes at the previous commit
-                await self.calls.watch(COMMIT, consumer.commit())
+                await self.calls.watch(COMMIT, consumer.commit(unprocessed) if unprocessed else consumer.commit())
 
     async def _commit_on_revoke(self, consumer: Any, unprocessed: Sequence[Any]) -> None:
         """Commit what has been processed. Closing the consumer also revokes, and may follow an abandoned batch."""

@@ -1,8 +1,9 @@
 """The workload that reads, writes and commits without transactions: a group's member that sends a copy of each record.
 
-    auto-commit      It does not wait for its sends, so it can commit a record whose copy is only in its memory. A send
-    commit: before   that fails is dropped.
-    commit: after    It commits a batch when every copy is acknowledged. If a send fails, it exits without a commit.
+    auto-commit         It does not wait for its sends, so it can commit a record whose copy is only in its memory. A
+    commit: before      send that fails is dropped. Spring's listener container commits `after-work`.
+    commit: after-work
+    commit: after       It commits when every copy is acknowledged. If a send fails, it exits without a commit.
 
 A copy's name has those of its original and of the attempt, as in `p1-000123@router.7`. Its partition is that of its
 key. Copies without a key take the partitions in turn.
@@ -56,8 +57,8 @@ class PlainCopier(GroupConsumer):
         await self._producer.stop()
         return problem
 
-    async def _process(self, records: deque[Any], exit_s: float) -> bool:
-        if not await super()._process(records, exit_s):
+    async def _process(self, consumer: Any, records: deque[Any], exit_s: float) -> bool:
+        if not await super()._process(consumer, records, exit_s):
             return False
         await self._await_sends()
         return await self._survives_sends()
@@ -68,6 +69,8 @@ class PlainCopier(GroupConsumer):
         is_skipped = (record.value or b"").startswith(POISON)
         if not is_skipped:
             await self._log.send(self._producer, lambda _: self._copy_of(record))
+        if self.client.commit_each == "record":
+            await self._await_sends()
         return await self._survives_sends()
 
     async def _commit_on_revoke(self, consumer: Any, unprocessed: Sequence[Any]) -> None:

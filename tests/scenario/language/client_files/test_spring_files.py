@@ -2,6 +2,7 @@
 
 import pytest
 
+import fencepost
 from fencepost.scenario import ScenarioError
 
 DEFAULTS = {"enable.auto.commit": "false", "isolation.level": "read_uncommitted"}
@@ -48,10 +49,79 @@ def test_listener_commits_after_the_work_unless_the_file_says_otherwise(app):
     assert app("consumer", properties("properties.enable.auto.commit=true")).client.commits_automatically
 
 
-def test_copier_says_that_its_listener_must_wait_for_the_sends(app):
-    files = properties("producer.acks=all")
-    assert "your listener must" in app("copier", files).warnings
-    assert app("copier", files, {"commit": "after"}).warnings == ""
+@pytest.mark.parametrize(
+    ("line", "keys", "overrides", "expected"),
+    [
+        ("listener.ack-mode=BATCH", {}, (), "after-work"),
+        ("producer.acks=all", {"commit": None}, (), "after-work"),
+        ("producer.acks=all", {"commit": "after"}, (), "after"),
+        ("producer.acks=all", {}, ("commit=after",), "after"),
+        ("producer.acks=all", {}, ("enable.auto.commit=true",), "automatic"),
+        ("listener.ack-mode=record", {"config": {"enable.auto.commit": True}}, (), "automatic"),
+        ("consumer.enable-auto-commit=true", {}, (), "automatic"),
+    ],
+)
+def test_copier_does_not_wait_for_its_sends_unless_the_scenario_says_so(app, line, keys, overrides, expected):
+    client = app("copier", properties(line), keys, overrides=overrides).client
+    assert ("automatic" if client.commits_automatically else client.commit) == expected
+    assert client.commits_after_sends == (expected == "after")
+
+
+def test_variant_that_removes_commit_gets_that_of_the_container(app):
+    planned = app("copier", properties("producer.acks=all"), {"commit": "after"}, variant={"commit": None})
+    assert planned.client.commit == "after-work"
+
+
+def test_ack_mode_record_commits_each_record(app):
+    files = properties("listener.ack-mode=RECORD")
+    assert app("consumer", files).client.commit_each == "record"
+    assert app("consumer", files, overrides=("commit=before",)).client.commit_each == "batch"
+    later = {"later.properties": "spring.kafka.listener.ack-mode=batch"}
+    assert app("consumer", files | later).client.commit_each == "batch"
+
+
+@pytest.mark.parametrize(
+    ("line", "key", "value"),
+    [
+        ("ack-mode=MANUAL_IMMEDIATE", "commit", "before"),
+        ("ack-mode=count-time", "commit", "after"),
+        ("ack-mode=${MODE}", "commit", "after"),
+        ("concurrency=3", "instances", 6),
+    ],
+)
+def test_listener_property_that_is_not_simulated_needs_a_key_of_a_member(app, line, key, value):
+    files = properties(f"listener.{line}")
+    with pytest.raises(ScenarioError, match=f"listener.{line.partition('=')[0]} in .* {key}: "):
+        app("consumer", files)
+    assert getattr(app("consumer", files, {key: value}).client, key) == value
+    assert getattr(app("consumer", files, overrides=(f"{key}={value}",)).client, key) == value
+    assert "for a member of a consumer group" in app("producer", files).warnings
+
+
+def test_listener_property_without_an_effect_needs_no_key(app):
+    assert app("consumer", properties("listener.concurrency=1")).warnings == ""
+    assert app("transact", properties("listener.ack-mode=manual")).client.transact
+    automatic = properties("listener.ack-mode=time", "consumer.enable-auto-commit=true")
+    assert app("consumer", automatic).client.commits_automatically
+
+
+def test_profile_that_changes_the_ack_mode_must_be_chosen(app):
+    text = "spring.kafka.listener.ack-mode: batch\n---\nspring: {profiles: prod, kafka.listener.ack-mode: record}"
+    with pytest.raises(ScenarioError, match="Choose one"):
+        app("consumer", {"application.yml": text})
+
+
+@pytest.mark.thorough
+def test_varied_setting_needs_no_value_in_the_file(tmp_path):
+    (tmp_path / "a.properties").write_text("spring.kafka.producer.properties.linger.ms=${LINGER}")
+    scenario = tmp_path / "s.yaml"
+    scenario.write_text(
+        "{lab: v2, name: s, duration: 1s, cluster: {brokers: 1, controllers: 1, topics: {t: {}}},"
+        " clients: {app: {produce: t, config-from: a.properties}}}"
+    )
+    assert len(fencepost.sweep(scenario, {"linger.ms": [1, 2]}).rows) == 2
+    with pytest.raises(ScenarioError, match=r"linger\.ms in a\.properties"):
+        fencepost.sweep(scenario, {"acks": [1, "all"]})
 
 
 def test_properties_of_a_side_win_over_typed_ones_which_win_over_common_ones(app):
@@ -70,10 +140,10 @@ def test_files_are_merged_before_their_placeholders_are_resolved(app):
 
 
 def test_what_spring_ignores_or_the_client_lacks_is_listed(app):
-    lines = ("consumer.session-timeout-ms=9", "listener.concurrency=3", "listener.ack-mode=MANUAL", "producer.acks=0")
+    lines = ("consumer.session-timeout-ms=9", "listener.poll-timeout=3s", "producer.acks=0")
     planned = app("consumer", properties(*lines, "consumer.properties.spring.json.trusted.packages=hunter2"))
     assert planned.config == DEFAULTS
-    for listed in ("consumer.session-timeout-ms (Spring Boot does not", "instances", "commit: before", "acks (for a"):
+    for listed in ("consumer.session-timeout-ms (Spring Boot does not", "listener.poll-timeout", "acks (for a"):
         assert listed in planned.warnings
 
 

@@ -2,7 +2,7 @@
 
     syntax.py        text to entries: properties, INI, JSON, YAML and TOML
     sections.py      the entries of one section, in the library's own names or in .NET's (dotnet.py)
-    spring.py        the entries under `spring.kafka`, with their profiles (profiles.py)
+    spring.py        the entries under `spring.kafka`, with their profiles (profiles.py) and spring_listener.py
     entries.py       one entry to a setting, with its placeholders resolved (placeholders.py)
     names.py         what an entry is: a setting, an address or login, or something of the application's
     reader.py        one or more files to a `Reading`

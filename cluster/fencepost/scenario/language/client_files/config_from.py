@@ -27,6 +27,7 @@ from fencepost.scenario.language.keys.config_from import CLIENT_FILES, CONFIG_FR
 
 _FILES_MAX = 16
 _LISTED_MAX = 40
+_DECIDING_KEYS = ("library", "to", "transact", "group", "commit")
 _ACKS = {"0": 0, "1": 1, "-1": "all", "all": "all"}
 _JAVA_WITHOUT_EFFECT = re.compile(
     r"client\.dns\.lookup|enable\.metrics\.push|metrics\..*|auto\.include\.jmx\.reporter|(?:send|receive)\.buffer\.bytes"
@@ -64,7 +65,7 @@ def _needs_files(changes: Document, merged: Document) -> bool:
         if not isinstance(keys, dict):
             return False
         has_files = name in merged.get(CLIENT_FILES, ())
-        return CONFIG_FROM in keys or (has_files and not keys.keys().isdisjoint(("library", "to", "transact")))
+        return CONFIG_FROM in keys or (has_files and not keys.keys().isdisjoint(_DECIDING_KEYS))
 
     return any(changes_reading(name, keys) for name, keys in changes.items())
 
@@ -153,6 +154,8 @@ class _Merge:
         for side, settings in by_side.items():
             for name, setting in settings.items():
                 self._add_setting(_key(name, side, by_side, self.library), side, setting)
+        for setting in reading.listener.values():
+            self._add_listener_setting(setting)
         for setting in reading.settings:
             sides = {setting.side, names.only_side(setting.name, self.library)} - {None}
             if not setting.is_implied and (len(sides) > 1 or not sides.issubset(self.sides)):
@@ -181,6 +184,32 @@ class _Merge:
             self._require_transaction(setting)
         fields = {"setting": key, "place": setting.place, "side": side, "value": value, "problem": problem}
         self.origins.append(Origin.model_validate(fields | {"variables": list(setting.variables)}))
+
+    def _add_listener_setting(self, setting: Setting) -> None:
+        if reason := self._why_unused(setting):
+            if not setting.is_implied:
+                self._leave_out(reason, setting.place.key)
+            return
+        fields = {"setting": setting.name, "place": setting.place, "side": "consumer", "problem": setting.problem}
+        self.origins.append(
+            Origin.model_validate(fields | {"value": setting.value or "", "variables": list(setting.variables)})
+        )
+
+    def _why_unused(self, setting: Setting) -> str:
+        """Return why a setting of the listener container does not apply to the client, or an empty string."""
+        is_copier = bool(self.own.get("consume") and self.own.get("to"))
+        is_member = is_copier or bool(self.own.get("group"))
+        is_about_commits = setting.name != "instances"
+        if not is_member:
+            return "for a member of a consumer group"
+        if is_about_commits and "transact" in self.own:
+            return "the transaction commits the offsets"
+        if setting.name == "commit" and setting.is_implied and not is_copier:
+            return "it sends nothing"
+        stated = values_of(self.keys())
+        if is_stated(setting.name, setting.value, stated, self.library):
+            return f"the scenario has {setting.name}" if setting.name in stated else "it commits in another way"
+        return ""
 
     @property
     def _acks_problem(self) -> str:

@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
 
+from pydantic import ValidationError
+
+from fencepost.analysis.scenario_defaults import default_library
 from fencepost.scenario.language.client_files import names
 from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.keys.clients import split_prefix
-from fencepost.scenario.language.keys.config_from import ClientFiles, Origin
+from fencepost.scenario.language.keys.config_from import CLIENT_FILES, ClientFiles, Origin
 from fencepost.scenario.language.keys.scenario import Scenario
 
-CLIENT_KEYS = ("acks", "transactional-id")
+CLIENT_KEYS = ("acks", "transactional-id", "commit", "commit-each", "instances")
 """The settings that are keys of a client, and not in its `config`."""
+_REMEDIES = {
+    "commit": "Write what comes closest: commit: before or after, commit: after-work for a copier that does not wait "
+    "for its sends, or enable.auto.commit: true with auto.commit.interval.ms under config.",
+    "instances": "Write the number of consumers in all processes, as in instances: 6.",
+}
 
 
 def values_of(keys: Document) -> Document:
     """Return the settings that a client's keys state, named as in `Origin.setting`."""
     config = keys.get("config")
-    own = {key: keys[key] for key in (*CLIENT_KEYS, "commit") if key in keys}
+    own = {key: keys[key] for key in CLIENT_KEYS if key in keys}
     return (config if isinstance(config, dict) else {}) | own
 
 
@@ -25,6 +34,10 @@ def is_stated(setting: str, value: str | None, stated: Mapping[str, object], lib
     """Whether some settings of a client replace one from its files."""
     prefix, name = split_prefix(setting)
     if name == "enable.auto.commit" and stated.get("commit") is not None and value != "false":
+        return True
+    if name in ("commit", "commit-each") and _commits_automatically(stated):
+        return True
+    if name == "commit-each" and stated.get("commit") == "before":
         return True
     is_one_sided = names.only_side(name, library) is not None
     return any(
@@ -34,16 +47,35 @@ def is_stated(setting: str, value: str | None, stated: Mapping[str, object], lib
     )
 
 
-def without_replaced(document: Document, scenario: Scenario) -> Document:
-    """Remove the files' values that a variant or an override states under another name, such as an alias."""
-    for name in scenario.client_files.keys() & scenario.clients.keys():
-        files, library = scenario.client_files[name], scenario.clients[name].library
-        values = values_of(document["clients"][name])
+def _commits_automatically(stated: Mapping[str, object]) -> bool:
+    values = (value for name, value in stated.items() if split_prefix(name)[1] == "enable.auto.commit")
+    return any(str(value).lower() == "true" for value in values)
+
+
+def without_replaced(document: Document) -> Document:
+    """Remove the files' values that a variant or an override replaces under another name, such as an alias.
+
+    This precedes validation, to which the two would be a conflict.
+    """
+    for name, files, keys in _clients_with_files(document):
+        library, values = str(keys.get("library", default_library(document))), values_of(keys)
         own = {key: value for key, value in values.items() if files.origin(key, value) is None}
         replaced = [key for key in values if key not in own and is_stated(key, str(values[key]), own, library)]
-        if replaced:
-            document = patched(document, {"clients": {name: {"config": dict.fromkeys(replaced)}}})
+        for key in replaced:
+            removal = {key: None} if key in CLIENT_KEYS else {"config": {key: None}}
+            document = patched(document, {"clients": {name: removal}})
     return document
+
+
+def _clients_with_files(document: Document) -> Iterator[tuple[str, ClientFiles, Document]]:
+    """Yield the name, the files and the keys of each. A malformed part is left for validation to report."""
+    records, clients = document.get(CLIENT_FILES), document.get("clients")
+    if not isinstance(records, dict) or not isinstance(clients, dict):
+        return
+    for name, record in records.items():
+        with suppress(ValidationError):
+            if isinstance(clients.get(name), dict):
+                yield name, ClientFiles.model_validate(record), clients[name]
 
 
 def file_warnings(document: Document, scenario: Scenario) -> Iterator[str]:
@@ -54,18 +86,8 @@ def file_warnings(document: Document, scenario: Scenario) -> Iterator[str]:
             if (origin := files.origin(setting, value)) is not None and origin.variables:
                 variables = " and ".join(f"${{{variable}}}" for variable in origin.variables)
                 yield f"{name} has {setting}={value}, from the default of {variables} in {origin.place.file}"
-        client = scenario.clients[name]
-        if client.commits_after_sends and "commit" not in client.model_fields_set and _is_from_spring(files):
-            yield (
-                f"{name} commits only when its sends are acknowledged. Spring's container does not wait for them, "
-                "so your listener must. If it does, write commit: after"
-            )
         if files.not_used:
             yield f"not used by {name}, from {', '.join(files.files)}: {'; '.join(files.not_used)}"
-
-
-def _is_from_spring(files: ClientFiles) -> bool:
-    return any(home.place.style.startswith("spring") for home in files.homes)
 
 
 def check_settled(files: ClientFiles, keys: Document, library: str) -> None:
@@ -76,7 +98,22 @@ def check_settled(files: ClientFiles, keys: Document, library: str) -> None:
         raise ValueError(" ".join(dict.fromkeys(problems)))
 
 
+def without_unknown(document: Document, paths: Collection[str]) -> Document:
+    """Stop requiring the settings at some paths, because each run will get a value for them."""
+    for name, files, keys in _clients_with_files(document):
+        library = str(keys.get("library", default_library(document)))
+        given = dict.fromkeys(path.rpartition("/")[2] for path in paths if path.startswith(f"clients/{name}/"))
+        kept = [each for each in files.origins if not (each.problem and is_stated(each.setting, None, given, library))]
+        origins = [each.model_dump(by_alias=True, exclude_defaults=True) for each in kept]
+        if len(kept) < len(files.origins):
+            document = patched(document, {CLIENT_FILES: {name: {"origins": origins}}})
+    return document
+
+
 def _unsettled(origin: Origin) -> str:
+    if origin.setting in _REMEDIES:
+        return f"{origin.place} {origin.problem}. {_REMEDIES[origin.setting]}"
+
     def written(value: str) -> str:
         entry = f"{origin.setting}: {value}"
         return entry if origin.setting in CLIENT_KEYS else f"config: {{{entry}}}"

@@ -82,6 +82,7 @@ def _merged(readings: Sequence[Reading], sources: Sequence[Source]) -> Reading:
         stated = {each.name for each in merged.settings}  # a framework's default does not override an earlier file
         merged.settings += [each for each in reading.settings if not (each.is_implied and each.name in stated)]
         merged.unused += reading.unused
+        merged.listener = reading.listener or merged.listener
         merged.homes += reading.homes
         merged.library = reading.library or merged.library
         merged.group = reading.group or merged.group

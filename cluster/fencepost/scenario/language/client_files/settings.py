@@ -38,6 +38,8 @@ class Reading:
     """The side, the reason and the key of each entry that no built-in client can use."""
     homes: list[tuple[Side | None, Place]] = field(default_factory=list)
     """The sections in which a new setting belongs. The last one for a side wins."""
+    listener: dict[str, Setting] = field(default_factory=dict)
+    """What Spring's listener container means for a group's member, by the client's key."""
     group: str = ""
     """The `group.id`, which only an import uses."""
 

@@ -12,13 +12,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.language.client_files import names
 from fencepost.scenario.language.client_files.entries import EntryReader
-from fencepost.scenario.language.client_files.placeholders import Resolver, UnknownValueError
 from fencepost.scenario.language.client_files.profiles import (
     NO_PROFILE,
     ProfileDocument,
@@ -28,6 +26,7 @@ from fencepost.scenario.language.client_files.profiles import (
 )
 from fencepost.scenario.language.client_files.sections import Sections
 from fencepost.scenario.language.client_files.settings import SIDES, Reading, Setting
+from fencepost.scenario.language.client_files.spring_listener import add_listener_property, default_commit
 from fencepost.scenario.language.client_files.spring_values import TYPED
 from fencepost.scenario.language.client_files.syntax import Entry, ParsedFile, split_key
 from fencepost.scenario.language.keys.config_from import Place, Side, Style
@@ -36,16 +35,6 @@ ROOT = "spring.kafka"
 
 _CANONICAL_NAME = re.compile(r"[a-z0-9.-]+")
 _NO_PROPERTY = "Spring Boot does not pass it to the client"
-_ACK_MODES = {
-    "record": "the built-in consumer commits after each batch, so it may repeat more records",
-    **dict.fromkeys(
-        ("time", "count", "counttime"), "the built-in consumer commits after each batch, so it may repeat fewer records"
-    ),
-    **dict.fromkeys(
-        ("manual", "manualimmediate"),
-        "the built-in consumer commits after the work; if the listener acknowledges first, write commit: before",
-    ),
-}
 
 
 @dataclass(frozen=True)
@@ -108,7 +97,8 @@ def _require_one_spelling(document: ProfileDocument) -> None:
 
 def _require_no_choice(documents: Sequence[ProfileDocument], sides: Collection[Side]) -> None:
     def values(applied: Sequence[ProfileDocument]) -> dict[tuple[Side, str], tuple[str | None, str]]:
-        settings = _read(applied, documents[-1].file).settings
+        reading = _read(applied, documents[-1].file)
+        settings = [*reading.settings, *reading.listener.values()]
         return {
             (side, each.name): (each.value, each.problem)
             for side in sides
@@ -176,6 +166,7 @@ def _read(documents: Sequence[ProfileDocument], last_file: ParsedFile) -> Readin
         library="java",
         unused=[*common.unused, *typed.unused, *own.unused],
         homes=[(side, _place(last_file, f"{ROOT}.{side}.properties")) for side in SIDES],
+        listener={"commit": default_commit(_place(last_file, ROOT))} | common.listener,
         group=own.group or typed.group or common.group,
     )
 
@@ -206,23 +197,8 @@ def _add_other(reader: EntryReader, key: str, value: str | None) -> None:
     if not value or names.is_not_needed(key) or relaxed_key == "template.defaulttopic":
         return
     if part in ("listener", "retry"):
-        _add_listener(replace(reader, side="consumer"), key, value)
+        add_listener_property(replace(reader, side="consumer"), key, value)
     elif part in ("admin", "streams"):
         reader.add_unused("it is for another client", part)
     else:
         reader.add_unused(_NO_PROPERTY, key)
-
-
-def _add_listener(reader: EntryReader, key: str, value: str) -> None:
-    reason = "the built-in consumer has no such setting"
-    match relaxed(key.split(".")):
-        case "listener.concurrency":
-            reason = "write the number of consumers as instances"
-        case "listener.ackmode":
-            mode = "manual"
-            with suppress(UnknownValueError):
-                mode = names.letters(Resolver(reader.lookup).resolve(value))
-            if mode == "batch":
-                return
-            reason = _ACK_MODES.get(mode, reason)
-    reader.add_unused(reason, key)

@@ -141,7 +141,10 @@ class Client(Strict):
 
     group: str | None = None
     work: DurationUs = Field(default=0, description="Processing time per record.")
-    commit: Literal["before", "after"] = "after"
+    commit: Literal["before", "after", "after-work"] = Field(
+        default="after", description="after-work: a copier does not wait for its sends before it commits."
+    )
+    commit_each: Literal["batch", "record"] = "batch"
     on_revoke: Literal["nothing", "commit"] = Field(
         default="nothing", description="commit: a rebalance listener commits the processed records."
     )
@@ -176,7 +179,7 @@ class Client(Strict):
         if not self.commits_offsets and self.share_group is None:
             self._reject("a consumer in a group, or a copier: consume: TOPIC, group: NAME, or transact: TOPIC", "work")
         if self.consume is None or self.group is None:
-            self._reject("a consumer in a consumer group: consume: TOPIC, group: NAME", "on_revoke")
+            self._reject("a consumer in a consumer group: consume: TOPIC, group: NAME", "on_revoke commit_each")
         if self.produce is not None:
             self._reject("a consumer in a group, or a copier: consume: TOPIC, or transact: TOPIC", "group")
         if (self.transactional_id is None) != (self.transaction is None):
@@ -223,8 +226,18 @@ class Client(Strict):
             raise ValueError("size pads text values: leave out either size or format")
         if self.transaction == 0:
             raise ValueError("transaction must be longer than 0s")
+        return self
+
+    @model_validator(mode="after")
+    def _commit_keys_agree(self) -> Client:
         if self.is_enabled("enable.auto.commit"):
             self._reject("manual commits: leave it out with enable.auto.commit", "commit")
+        if self.commit == "after-work" and not self.is_plain_copier:
+            raise ValueError("commit: after-work is for a copier without transactions: write commit: after")
+        if self.commit_each == "record" and self.library != "java":
+            raise ValueError("commit-each: record needs library: java, the default of lab: v2")
+        if self.commit_each == "record" and (self.commits_automatically or self.commit == "before"):
+            raise ValueError("commit-each: record needs commit: after")
         return self
 
     @model_validator(mode="after")

@@ -92,9 +92,8 @@ def _variant_plan(document: Document, variant: str | None, overrides: tuple[str,
 def _made_plan(document: Document, base: Scenario, variant: str | None, overrides: tuple[str, ...]) -> Plan:
     verdicts = {} if variant is None else base.variants[variant].verdicts
     document, paths = with_settings(document, overrides)
+    document = without_replaced(document)
     scenario = check_schema(document)
-    if (merged := without_replaced(document, scenario)) is not document:
-        document, scenario = merged, check_schema(merged)
     stated, failures = document, scenario.failures
     warnings: tuple[str, ...] = ()
     if failures is not None:
