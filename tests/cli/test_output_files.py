@@ -31,6 +31,7 @@ from fencepost.lab.output_files import (
     write_page,
     writing,
 )
+from fencepost.lab.targets.kafka import distribution
 from fencepost.lab.targets.local.data_directory import DataDirectory, remove_data
 from fencepost.lab.text_files import read_text, tracking_inputs
 from fencepost.scenario import Failure, Trial, read_document
@@ -351,6 +352,38 @@ def test_full_disk_leaves_no_earlier_result(with_result, monkeypatch, command, f
     done = run(with_result, command)
     assert done.returncode == 4 and "No space left" in done.stderr and "report.html" not in done.stderr
     assert_no_earlier_result(with_result)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run mine.yaml --on kafka --kafka missing --report out",
+        "run mine.yaml --on sim,kafka --kafka missing --report out",
+        "run mine.yaml --on kafka --fetch-kafka 4.2 --report out",
+        f"test {SERVICE} --on kafka --kafka missing --report out -- true",
+    ],
+)
+def test_missing_kafka_leaves_no_earlier_result(with_result, monkeypatch, command):
+    monkeypatch.setattr(distribution, "fetch_release", Mock(side_effect=LabError("There is no mvn.", "Install it.")))
+    assert run(with_result, command).returncode == 4
+    assert_no_earlier_result(with_result)
+
+
+@pytest.mark.thorough
+def test_misused_kafka_option_keeps_the_earlier_result(with_result):
+    assert_rejected_without_change(with_result, "run mine.yaml --fetch-kafka 4.2 --report out", "--on kafka")
+
+
+@pytest.mark.thorough
+def test_missing_kafka_empties_the_records_unless_they_were_edited(project):
+    command, records = "run mine.yaml --no-report --records records.csv", project / "records.csv"
+    assert run(project, command).returncode == 0
+    written = records.read_text()
+    for text, left in ((written + "mine", written + "mine"), (written, "")):
+        records.write_text(text)
+        assert run(project, f"{command} --set cluster/version=4.1 --on kafka --kafka missing").returncode == 4
+        assert records.read_text() == left
 
 
 @pytest.mark.thorough

@@ -206,6 +206,12 @@ def remove_own(folder: Path, patterns: Iterable[str]) -> None:
         path.unlink()
 
 
+def empty_own(path: Path) -> None:
+    """Empty a file that `write_with_receipt` wrote, and leave any other. Raises OSError."""
+    if path.is_file() and has_receipt(path) and not is_input(path):
+        path.write_bytes(b"")
+
+
 def own_files(folder: Path) -> list[Path]:
     """Return the files in a folder and its subfolders that Fencepost may replace."""
     return list(filter(_is_replaceable, sorted(folder.rglob("*"))))

@@ -30,6 +30,7 @@ from fencepost.cli.runs.consent import AllowExec, Port, with_consent
 from fencepost.cli.runs.input_files import note_inputs
 from fencepost.cli.runs.process_setup import prepare
 from fencepost.cli.runs.run_paths import saved_run_folder
+from fencepost.cli.runs.saved_runs import preparing_run
 from fencepost.cli.runs.scenario_files import SetOption, exit_with_problems, load
 from fencepost.cli.summary_file import SummaryCommand, SummaryOption
 from fencepost.lab.quantities import SEEDS_MAX
@@ -209,9 +210,10 @@ def run(
             request = replace(request, backends=("local",))
         plans = [with_consent(plan, request.backends, allow_exec=allow_exec, port=port) for plan in cases.plans]
         starts_kafka = "kafka" in backends and not bootstrap
-        kafka = kafka_directory(kafka, fetch_kafka, starts_kafka=starts_kafka)
-        if starts_kafka and (has_backends or any(plan.scenario.cluster.version for plan in plans)):
-            request, plans = _with_version_of(kafka, request, plans)
+        with preparing_run(report, records):
+            kafka = kafka_directory(kafka, fetch_kafka, starts_kafka=starts_kafka)
+            if starts_kafka and (has_backends or any(plan.scenario.cluster.version for plan in plans)):
+                request, plans = _with_version_of(kafka, request, plans)
         study = plan_study(request, replace(cases, plans=plans))
         _reject_first(
             (records and study.has_failures, "--records is for one run: choose a case with --variant."),

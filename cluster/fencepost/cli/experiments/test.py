@@ -21,6 +21,7 @@ from fencepost.cli.experiments.kafka_release import FetchKafka, KafkaDirectory, 
 from fencepost.cli.experiments.setting_flags import flag_sections, given_flags, repeatable_flags, with_setting_flags
 from fencepost.cli.options import WHICH_COMMAND, JsonOption, properties
 from fencepost.cli.runs.progress_bar import clear_progress, show_status
+from fencepost.cli.runs.saved_runs import preparing_run
 from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.cli.summary_file import SummaryCommand, SummaryOption, prepare_summary, write_summary
 from fencepost.lab.errors import USAGE, LabError
@@ -166,7 +167,8 @@ def test(
         label=settings.label,
     )
     if on == "kafka":
-        service = options.on_kafka(service, selected[0], kafka_directory(kafka, fetch_kafka, starts_kafka=True))
+        with preparing_run(values.get("report")):
+            service = options.on_kafka(service, selected[0], kafka_directory(kafka, fetch_kafka, starts_kafka=True))
     refer = referring(service.client)
     repeated = [*cluster_flags, *config_flags, *repeatable_flags(flags, refer)]
     selected_names = {schedule.name for schedule in selected}

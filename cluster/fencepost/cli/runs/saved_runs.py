@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import typer
 
-from fencepost.lab.output_files import is_usage_error, replacing, require_own, safe_name
+from fencepost.lab.output_files import empty_own, is_usage_error, remove_own, replacing, require_own, safe_name
 
 if TYPE_CHECKING:
     from fencepost.analysis.report import RunResult
@@ -194,6 +194,25 @@ def replacing_result(folder: Path | None, patterns: Sequence[str]) -> AbstractCo
     from fencepost.scenario.run.output.run_folder import RESULT_FILES
 
     return nullcontext(lambda: None) if folder is None else replacing(folder, [*patterns, *RESULT_FILES], is_rejection)
+
+
+@contextmanager
+def preparing_run(folder: Path | None, records: Path | None = None) -> Iterator[None]:
+    """Remove the earlier result of `--report` and `--records` if the block fails, unless it rejects the input.
+
+    The block precedes the checks of the outputs, so a file of the user's may be there, and stays.
+    """
+    from fencepost.scenario.run.output.run_folder import RESULT_FILES
+
+    try:
+        yield
+    except BaseException as error:
+        if not (isinstance(error, Exception) and (is_rejection(error) or isinstance(error, typer.BadParameter))):
+            if folder is not None:
+                remove_own(folder, RESULT_FILES)
+            if records is not None:
+                empty_own(records)
+        raise
 
 
 def log_folder(plan: Plan, target: str) -> Path:
