@@ -281,7 +281,7 @@ def _scenario_plan(file: Path, given: Mapping[str, Any], notify: Callable[[str],
             raise LabError(f"--{name} cannot be combined with --from.", "Change the scenario's `cluster:`.", USAGE)
     changes = tuple(f"cluster/version={version}" for version in version_config(given.get("kafka_version", "")).values())
     try:
-        plan = make_plan(load(file), given.get("variant"), changes)
+        plan = make_plan(load(file, notify=notify), given.get("variant"), changes)
     except ScenarioError as error:
         raise LabError(f"{file}: {'; '.join(error.problems)}", "See `fencepost validate`.", USAGE) from None
     if plan.scenario.cluster.capacity.rule is not None:

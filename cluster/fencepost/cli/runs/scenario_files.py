@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Annotated, NoReturn
 
 import typer
 
-from fencepost.cli.show import print_error
+from fencepost.cli.show import print_error, say
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 
@@ -17,8 +17,11 @@ SetOption = Annotated[
 ]
 
 
-def load(file: Path, *, is_saved: bool = False) -> dict[str, object]:
-    """Read a scenario file, or a bundled scenario by its name. `is_saved`: a run wrote it. Raises ScenarioError."""
+def load(file: Path, *, is_saved: bool = False, notify: Callable[[str], None] = say) -> dict[str, object]:
+    """Read a scenario file, or a bundled scenario by its name. `is_saved`: a run wrote it. Raises ScenarioError.
+
+    `notify` gets a sentence for each reduced import from which the scenario takes its cluster.
+    """
     from fencepost.scenario import ScenarioError, read_document
     from fencepost.scenario.language.project_file import located
     from fencepost.scenario.language.saved_scenarios import upgraded
@@ -30,7 +33,12 @@ def load(file: Path, *, is_saved: bool = False) -> dict[str, object]:
     except LabError as error:  # reported after the file name, like every other problem
         cause = error.cause.removeprefix(str(path)).lstrip(", ")
         raise ScenarioError([f"{cause} {error.remedy}" if path.exists() else cause.removesuffix(".")]) from None
-    return located(read_document(upgraded(text) if is_saved else text), path.absolute().parent)
+    notices: list[str] = []
+    stated = read_document(upgraded(text) if is_saved else text)
+    document = located(stated, path.absolute().parent, on_reduction=notices.append)
+    for notice in dict.fromkeys(notices):
+        notify(f"{notice}.")
+    return document
 
 
 def exit_with_problems(file: Path, problems: Sequence[str], overrides: Sequence[str] = ()) -> NoReturn:

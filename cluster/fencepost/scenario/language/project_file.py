@@ -22,16 +22,21 @@ from fencepost.scenario.language.validation_errors import line_of
 
 _CHAIN_MAX = 16
 
+_Notify = Callable[[str], None]
+
 
 def read_scenario(path: Path) -> Document:
     """Return a scenario that does not depend on its location. Raises LabError if it is unreadable, or ScenarioError."""
     return located(read_document(read_text(path)), path.absolute().parent)
 
 
-def located(document: Document, folder: Path, readers: tuple[Path, ...] = ()) -> Document:
+def located(
+    document: Document, folder: Path, readers: tuple[Path, ...] = (), *, on_reduction: _Notify | None = None
+) -> Document:
     """Resolve a scenario's paths against a folder, and merge its project and client files in. Raises ScenarioError.
 
     `readers` are the project files that led to this one. A malformed part is left for validation to report.
+    `on_reduction` gets a sentence each time that a reduced import is merged in.
     """
     document = with_absolute_paths(document, folder)
     own = document.get("cluster", {})
@@ -42,7 +47,7 @@ def located(document: Document, folder: Path, readers: tuple[Path, ...] = ()) ->
 
         document = with_client_files(document, folder)
     if FROM in own:
-        document = document | {"cluster": _merged(own, folder, readers)}
+        document = document | {"cluster": _merged(own, folder, readers, on_reduction)}
     if not isinstance(document.get("variants"), dict):
         return document
     variants = dict(document["variants"])
@@ -50,7 +55,7 @@ def located(document: Document, folder: Path, readers: tuple[Path, ...] = ()) ->
         match variant:
             case {"patch": {"cluster": {"from": file, **changes}}}:
                 try:
-                    wanted = patched(_merged(own | {FROM: file}, folder, readers), changes)
+                    wanted = patched(_merged(own | {FROM: file}, folder, readers, on_reduction), changes)
                 except ScenarioError as error:
                     raise ScenarioError([f"variant {name}: {problem}" for problem in error.problems]) from None
                 patch = variant["patch"] | {"cluster": patch_between(document.get("cluster", {}), wanted)}
@@ -62,13 +67,19 @@ def _names_client_files(part: object) -> bool:
     return isinstance(part, dict) and (CONFIG_FROM in part or any(map(_names_client_files, part.values())))
 
 
-def read_project(
-    path: Path, readers: tuple[Path, ...] = (), *, notify: Callable[[str], None] | None = None
-) -> Document:
+def read_project(path: Path, *, notify: _Notify | None = None) -> Document:
     """Return the validated `cluster` of a project file. Raises ScenarioError, whose problems name that file.
 
     `notify` gets a sentence if the file is a scenario that has more to run than its cluster, or a reduced import.
     """
+    document, cluster = _read_project(path, (), notify)
+    if notify and (unused := [key for key in ("clients", "steps", "expect") if document.get(key)]):
+        notify(f"Only `fencepost run` uses these keys of {path.name}: {', '.join(unused)}")
+    return cluster
+
+
+def _read_project(path: Path, readers: tuple[Path, ...], on_reduction: _Notify | None) -> tuple[Document, Document]:
+    """Return the whole file, and its validated `cluster`."""
     from fencepost.scenario.language.planning.planner import make_plan  # noqa: PLC0415 (slow, and most files need none)
 
     try:
@@ -80,27 +91,28 @@ def read_project(
     if len(readers) >= _CHAIN_MAX:
         raise ScenarioError([f"more than {_CHAIN_MAX} files include each other"])
     try:
-        document = located(read_document(text), path.absolute().parent, (*readers, path.resolve()))
+        document = located(
+            read_document(text), path.absolute().parent, (*readers, path.resolve()), on_reduction=on_reduction
+        )
         plan = make_plan(document)
     except ScenarioError as error:
         raise ScenarioError([_in_file(path, text, problem) for problem in error.problems]) from None
     cluster: Document | None = plan.document.get("cluster")
     if cluster is None:
         raise ScenarioError([f"{path} has no `cluster`: describe the topics there"])
-    if notify and (unused := [key for key in ("clients", "steps", "expect") if document.get(key)]):
-        notify(f"Only `fencepost run` uses these keys of {path.name}: {', '.join(unused)}")
-    if notify and (notice := reduction_notice(path, plan.scenario.imported, plan.cluster)):
-        notify(notice)
-    return cluster
+    if on_reduction and (notice := reduction_notice(path, plan.scenario.imported, plan.cluster)):
+        on_reduction(notice)
+    return document, cluster
 
 
-def _merged(own: Document, folder: Path, readers: tuple[Path, ...]) -> Document:
+def _merged(own: Document, folder: Path, readers: tuple[Path, ...], on_reduction: _Notify | None) -> Document:
     """Return the cluster of a section's project file, with the section's other keys merged over it."""
     file, changes = own[FROM], {key: value for key, value in own.items() if key != FROM}
     if not isinstance(file, str) or not file.strip() or "\0" in file:
         raise ScenarioError([f"cluster/{FROM}: name one file, such as ../dev.yaml"])
     try:
-        cluster: Document = patched(read_project(folder / file, readers), changes)
+        _, stated = _read_project(folder / file, readers, on_reduction)
+        cluster: Document = patched(stated, changes)
     except ScenarioError as error:
         raise ScenarioError([f"cluster/{FROM}: {problem}" for problem in error.problems]) from None
     return cluster
