@@ -647,6 +647,23 @@ def test_name_that_begins_like_a_token_is_saved(name):
     assert saved_program({"run": ["app", name]})["run"] == ["app", name]
 
 
+@pytest.mark.parametrize(
+    "token",
+    [
+        "sl." + "Example0" * 17,
+        "sl.u." + "Example0" * 40,
+        "sk.eyJ" + "Example0" * 8 + "." + "Example0" * 3,
+        "00DExample00000!" + "Example." * 11 + "Example0",
+        "MTxample0Example0Example.Exampl." + "Example00" * 3,
+        "hvr." + "Example0" * 3,
+        "glptt-" + "abcdef" * 7,
+        "xoxb-" + "1234567890-" * 2 + "example",
+    ],
+)
+def test_token_is_masked_whole(token):
+    assert saved_program({"run": ["app", token]})["run"] == ["app", "{env:TOKEN}"]
+
+
 JAAS = 'PlainLoginModule required username="a" note="b;c" user_ann="%s" user_bob@shop=%s; user_id="customer17"'
 
 

@@ -35,6 +35,7 @@ _BODIES = {
     ),
     r"[\w-]{20,}": ("AIza", "GOCSPX-", "pypi-AgE", "GR1348941", "sq0atp-"),
     r"[\w-]{40,}": ("fo1_", "HRKU-", "PMAK-", "sgp_", "sha256~", "tk-us-", "xkeysib-", r"v1\.0-[a-f0-9]{24}-"),
+    r"[\w-]{130,}": (r"sl\.(?:u\.)?",),  # Dropbox
     r"[\w=-]{40,}": ("duffel_(?:live|test)_", "fio-u-", r"[A-Za-z0-9]{14}\.atlasv1\."),
     r"[A-Za-z0-9+/]{56,}={0,3}": (
         r"cflt",  # Confluent Cloud
@@ -47,7 +48,7 @@ _BODIES = {
     rf"[\w-]{{20,}}{_DOTTED}": (
         r"gl(?:oas|dt|rtr?|cbt|ptt|ft|imt|agent|wt|soat|ffct)-",
         r"ya29\.(?:[\w-]{1,19}\.)?",  # Google. A service account's token begins with `ya29.c.`
-        r"hv[bs]\.",  # Vault
+        r"hv[brs]\.",  # Vault
     ),
 }
 """The prefixes that each kind of body may follow."""
@@ -67,6 +68,9 @@ _OTHER_FORMS = (
     r"FLWSECK(?:_TEST)?-[a-h0-9]{12,}(?:-X)?",  # Flutterwave
     r"sm_[aps]at_[A-Za-z0-9]{16}\b",  # SettleMint
     r"(?<=_gitlab_session=)[a-z0-9]{32}\b",
+    r"sk\.eyJ[\w-]{40,}\.[\w-]{20,}",  # Mapbox
+    r"00[A-Za-z0-9]{13}![\w.]{95,}\w",  # Salesforce
+    r"[MNO][DTjz][A-Za-z0-9]{22,24}\.[\w-]{6}\.[\w-]{27,}",  # Discord. The first part is a number in Base64
     # These prefixes also begin ordinary words and hashes, so the exact length counts.
     r"SK[0-9a-fA-F]{32}\b",  # Twilio
     r"API-[A-Z0-9]{26}\b",  # Octopus Deploy
