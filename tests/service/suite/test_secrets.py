@@ -648,6 +648,20 @@ def test_name_that_begins_like_a_token_is_saved(name):
 
 
 @pytest.mark.parametrize(
+    "name",
+    [
+        "sk-admin-dashboard-events-topic",
+        "rk_prod_orders_events_v2",
+        "gldt-ledger-transactions-2024.avsc",
+        "tk-us-east-1-orders-enriched-by-customer-and-region-v2",
+        "sc_orders.prod.account-events-v1.dead-letter-queue-for-retries-v2",
+    ],
+)
+def test_topic_name_with_the_prefix_of_a_token_is_saved(name):
+    assert saved_program({"run": ["app", name]})["run"] == ["app", name]
+
+
+@pytest.mark.parametrize(
     "token",
     [
         "sl." + "Example0" * 17,

@@ -82,6 +82,8 @@ _OTHER_FORMS = (
 _FORMS = (*_OTHER_FORMS, *(f"(?:{'|'.join(prefixes)}){body}" for body, prefixes in _BODIES.items()))
 _START = r"(?:(?<![\w-])|(?<=(?<!\S)-[A-Za-z]))"
 """A token begins a word, or follows a short option."""
-_PLAIN_NAME = r"[a-z_-]{1,23}(?![\w.+/~-])"
+_WORD = r"(?:[a-z]{1,14}\d{0,2}|\d{1,4})"
+_PLAIN_NAME = rf"[a-z_-]{{1,23}}(?![\w.+/~-])|{_WORD}(?:[._-]{_WORD}){{3,20}}(?!\.?[\w+/~-])"
+"""A short name, or four or more words in lower case, as in a topic's name. A random text is neither."""
 TOKEN = re.compile(rf"{_START}(?!{_PLAIN_NAME})(?:{'|'.join(_FORMS)})|(?:{_START}|(?<=[_-])){_JWT}", re.ASCII)
 """Matches a token, but not a name such as `gho_statistics`. A JWT may also follow a prefix that is not listed here."""
