@@ -71,7 +71,7 @@ def reason(result: TuneResult) -> str:
     return f"no setting was found for {listed(list(dict.fromkeys(check.id for check in result.unmoved)))}."
 
 
-def notes(result: TuneResult) -> Iterator[str]:
+def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
     """Yield the paragraphs that follow the tables."""
     if result.conflict is not None:
         yield " ".join(_nearest_limits(result.conflict.sides))
@@ -96,7 +96,7 @@ def notes(result: TuneResult) -> Iterator[str]:
         yield f"Some runs crashed, and counted as failures: {'; '.join(first_few(result.crashes, 2))}"
     with_cost = (change for change in result.changes if change.trade_off not in ("", result.session_risk))
     costs = [f"{change.trade_off} ({change.name})" for change in with_cost]
-    if result.lacks_windows:
+    if result.lacks_windows and not is_running:
         yield "The search was interrupted before it had measured the windows."
     if costs and result.answer == "confirmed":
         evidence = "" if result.lacks_windows else " that no variant showed"

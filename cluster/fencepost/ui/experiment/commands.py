@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Sequence
 from itertools import chain
 from pathlib import Path
 
@@ -39,12 +40,14 @@ def command_of(draft: ExperimentDraft) -> str:
     return "\n".join(lines)
 
 
-def tune_command_of(draft: ExperimentDraft) -> str:
-    """Return the command that finds the same settings."""
+def tune_command_of(draft: ExperimentDraft, start: Sequence[str]) -> str:
+    """Return the command that finds the same settings. It begins with the varied settings at `start`."""
     draft = _on_disk(draft)
     source = draft.source
-    options = [*(("--set", change) for change in source.changes), *(("--vary", each) for each in source.vary)]
+    options = [("--set", change) for change in (*source.changes, *start)]
+    options += [("--vary", each) for each in source.vary]
     options += [] if source.seed is None else [("--seed", str(source.seed))]
+    options += [] if source.seeds is None else [("--seeds", str(source.seeds))]
     return shlex.join(["fencepost", "tune", _file(draft), *chain.from_iterable(options)])
 
 

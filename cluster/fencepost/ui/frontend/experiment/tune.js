@@ -3,27 +3,39 @@
 import { canSimulate, startJob } from "../app/backend.js";
 import { dialog, openDialog } from "../app/help.js";
 import { button, h, table } from "../draw/dom.js";
-import { capitalize, count } from "../format.js";
+import { capitalize, count, listed } from "../format.js";
 import { draftOf } from "./draft.js";
 
-/** @param {TuneAnswer} answer */
-const answerView = ({ headline, tables, account, notes, closing }) => [
+/** @param {TuneAnswer} answer @param {boolean} isRunning */
+const answerView = ({ headline, tables, account, notes, running_notes: runningNotes, closing }, isRunning) => [
   h("p.bold", { id: "tune-answer" }, headline),
   tables.map(({ headings, rows }) => table(headings.map(capitalize), rows, { class: "tune" })),
   account.length > 0 && h("pre.card", {}, account.join("\n")),
-  notes.map((note) => h("p.soft", {}, note)),
+  (isRunning ? runningNotes : notes).map((note) => h("p.soft", {}, note)),
   h("p", {}, closing),
 ];
 
-/** Searches while its dialog is open. @param {ExperimentDraft} draft @param {ExperimentForm} form */
-function openTune(draft, form) {
-  /** @type {{answer?: TuneAnswer, stage?: string, command?: string}} */ let known = {};
+/** @param {string[]} best @param {string[]} dropped */
+const searchView = (best, dropped) => [
+  h("p", {}, "Searching for settings with which every check holds."),
+  best.length > 0 && h("p", { id: "tune-best" }, `The best so far, which is unconfirmed: ${best.join(", ")}`),
+  dropped.map((reason) => h("p.soft", {}, reason)),
+];
+
+/**
+ * Searches while its dialog is open.
+ * @param {ExperimentDraft} draft @param {ExperimentForm} form @param {string[]} [failed] The overrides of the worst run.
+ */
+function openTune(draft, form, failed) {
+  /** @type {{answer?: TuneAnswer, stage?: string, command?: string, start?: string[], base?: string, dropped?: string[]}} */
+  let known = {};
   let isRunning = true;
   let problem = "";
 
   async function apply() {
     dialog().close();
-    await draft.edit({ tuned: known.answer?.settings });
+    const { kept = [], settings = [] } = known.answer ?? {};
+    await draft.edit({ tuned: [...kept, ...settings] });
     if (!draft.error) await draft.run();
   }
 
@@ -34,7 +46,7 @@ function openTune(draft, form) {
   }
 
   function render() {
-    const { answer, stage = "", command } = known;
+    const { answer, stage = "", command, start = [], dropped = [] } = known;
     const progress = answer ? `${capitalize(stage)}: ${count(answer.runs, "run")} so far…` : "Starting…";
     const canApply = answer?.is_confirmed && answer.settings.length > 0;
     openDialog(
@@ -43,9 +55,12 @@ function openTune(draft, form) {
         "div",
         {},
         answer && (answer.is_confirmed || !isRunning)
-          ? answerView(answer)
-          : h("p", {}, isRunning ? "Searching for settings with which every check holds." : "No run had finished."),
+          ? answerView(answer, isRunning)
+          : isRunning
+            ? searchView(answer?.settings ?? [], dropped)
+            : h("p", {}, "No run had finished."),
       ),
+      h("p.soft", {}, start.length > 0 && `The search starts from the worst row: ${listed(start, start.length)}.`),
       h("p.loss", { role: "alert" }, problem),
       h("p.soft", {}, command && ["In a terminal: ", h("code", {}, command)]),
       h(
@@ -59,7 +74,7 @@ function openTune(draft, form) {
     );
   }
 
-  const cancel = startJob("tune", { query: form.query }, ({ end, error, ...partial }) => {
+  const cancel = startJob("tune", { query: form.query, failed }, ({ end, error, ...partial }) => {
     isRunning = !end && !error;
     if (error) problem = `${error.cause} ${error.remedy}`;
     else known = end ?? partial;
@@ -78,10 +93,11 @@ export function tuneButton(session, { tone, failed_checks: failed }) {
   if (!form || form.has_programs || !draft) return null;
   // Saved runs are separate scenarios, so the search has only the selected one.
   const isOneOfSeveral = session.origin.run && session.comparison && !session.comparison.experiment;
+  const worst = session.comparison?.rows[session.comparison.worst_row]?.runs[0]?.source;
   return h(
     "p",
     { id: "tune" },
-    button("Find settings", () => openTune(draft, form), "outline"),
+    button("Find settings", () => openTune(draft, form, worst?.set), "outline"),
     h("span.soft", {}, " with which every check holds", isOneOfSeveral && " in the selected run"),
   );
 }

@@ -56,9 +56,12 @@ type TuneAnswer = {
   tables: { headings: string[]; rows: string[][] }[];
   account: string[];
   notes: string[];
+  running_notes: string[];
   closing: string;
   is_confirmed: boolean;
   settings: string[];
+  /** The varied settings that stay as they were in the run that failed. */
+  kept: string[];
   runs: number;
 };
 type SweepProgress = { done: number; total: number; csv: string };
