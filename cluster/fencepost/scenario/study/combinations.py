@@ -10,7 +10,7 @@ from itertools import chain, combinations, compress, product
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.terminal import AS_WRITTEN
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.document import Document, patched
+from fencepost.scenario.language.document import Document, patched, read_value
 from fencepost.scenario.language.planning.failure_documents import with_long_form
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
@@ -125,7 +125,12 @@ def _with_ends(variations: Sequence[Variation], span: ValueRange) -> list[Variat
 
 
 def labelled(variation: Variation) -> Variation:
-    """Return a variation with labels in place of any secret values."""
+    """Return a variation with labels in place of any secret values, and with counts for lists of nodes."""
+    if variation.name.rpartition("/")[2] in ("brokers", "controllers"):
+        values = map(read_value, variation.values)
+        counts = tuple(str(len(value) if isinstance(value, list) else value) for value in values)
+        if all(map(str.isdecimal, counts)) and len(set(counts)) == len(counts):
+            return replace(variation, values=counts)
     return replace(variation, values=saved_labels(variation.name, variation.values))
 
 

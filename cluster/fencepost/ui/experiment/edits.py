@@ -20,6 +20,7 @@ from fencepost.ui.experiment.checks import check_limits, with_limit
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.faults import free_id, new_step
 from fencepost.ui.experiment.form import items_of, setting_groups, valid_plan, written_values
+from fencepost.ui.experiment.nodes import NODE_PATHS, ZONES, NodeLayout
 from fencepost.ui.experiment.scenario_text import one_value, rewritten, split_values
 from fencepost.ui.runs.sources import parse_source, seed_count
 
@@ -33,6 +34,10 @@ def edited(draft: ExperimentDraft, edit: object) -> ExperimentDraft:
     match edit:
         case {"path": str(path), "typed": str(typed)} if path.startswith("expect/"):
             result = _with_check_field(draft, path, typed.strip())
+        case {"path": str(path), "index": int(index), "typed": str(typed)} if path == ZONES:
+            if index:
+                raise LabError("The zones cannot be compared.", "Run each number of zones in turn.", USAGE)
+            result = _with_valid_base(_with_zones(draft, typed.strip()))
         case {"path": str(path), "index": int(index), "typed": str(typed)}:
             _require_one_meaning(typed)
             _require_milliseconds(path, typed)
@@ -114,7 +119,28 @@ def _with_typed(draft: ExperimentDraft, path: str, index: int, typed: str) -> Ex
             read_value(value)
         except ScenarioError:
             raise LabError(f"{value} is not YAML.", "Close its brackets, or put quotes around it.", USAGE) from None
+    if path in NODE_PATHS:
+        values = [NodeLayout(draft).written(path, value) for value in values]
+    return _with_values(draft, path, values)
 
+
+def _with_zones(draft: ExperimentDraft, typed: str) -> ExperimentDraft:
+    """Spread the nodes over a number of zones. A client that was in every zone stays in every zone."""
+    layout = NodeLayout(draft)
+    zones, spread = layout.in_zones(typed)
+    if zones == layout.zones:
+        return draft
+    for path, value in written_values(draft.document).items():
+        is_rack_list = path.startswith("clients/") and path.endswith("/rack") and isinstance(value, list)
+        is_varied = any(path in draft.paths_of(variation.name) for variation in draft.variations)
+        if is_rack_list and not is_varied and set(map(str, value)) == set(layout.zones):
+            spread[path] = [one_value(zones or None)]
+    for path, values in spread.items():
+        draft = _with_values(draft, path, values)
+    return draft
+
+
+def _with_values(draft: ExperimentDraft, path: str, values: Sequence[str]) -> ExperimentDraft:
     # One variation may cover several clients, whose rows then change together.
     variations = {variation.name: variation for variation in draft.variations}
     name = next((name for name in variations if path in draft.paths_of(name)), "")

@@ -14,6 +14,7 @@ from fencepost.scenario.language.keys.lesson import FIX_VARIANT
 from fencepost.ui.experiment.checks import check_limits, check_title
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.faults import action_of, step_title
+from fencepost.ui.experiment.nodes import BROKERS, CONTROLLERS, NODE_PATHS, ZONES, NodeLayout
 from fencepost.ui.experiment.scenario_text import one_value
 from fencepost.ui.experiment.settings import help_for, known_settings, setting_warnings
 
@@ -88,7 +89,7 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
     defaults = _settings_before_changes(draft) if plan is None else _common_defaults(draft, plan)
     groups = {group.path: group for group in _owners(document, plan)}
     shown = {path for path, value in written.items() if _is_prominent(path, value)}
-    shown |= {"cluster/brokers", "duration"} - written.keys()
+    shown |= {*NODE_PATHS, ZONES, "duration"}
     shown |= {path for path in defaults if path.endswith(("/commit", "/committed", "/library"))}
     steps = items_of(document, "steps")
     for path, step in steps.items():
@@ -113,12 +114,16 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
     warnings = {} if plan is None else setting_warnings(plan, draft.changed_paths)
     has_repair = any(action_of(step) in _REPAIRS for step in steps.values())
     without_duration = "until undone" if has_repair else "to the end"
-    for path in dict.fromkeys([*filter(rows.__contains__, earlier), *rows]):
+    layout = NodeLayout(draft)
+    written[ZONES] = len(layout.zones)
+    for path in dict.fromkeys([BROKERS, CONTROLLERS, ZONES, *filter(rows.__contains__, earlier), *rows]):
         owner = path.rpartition("/")[0]
         while owner not in groups:
             owner = owner.rpartition("/")[0]
         label = path.removeprefix(f"{owner}/").removeprefix("config/").replace("/", " ").replace("-", " ")
         values = varied.get(path, (one_value(written[path]),) if path in written else ())
+        if path in NODE_PATHS:
+            values = tuple(layout.shown(path, value) for value in values)
         default = "" if path in written else defaults.get(path, "")
         placeholder = {"for": without_duration, "at": "when?"}.get(label, default or "default")
         meaning, warning = help_for(path, plan), warnings.get(path, "")

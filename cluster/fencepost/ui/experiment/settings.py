@@ -29,6 +29,7 @@ _MIN_ISR = "min.insync.replicas"
 _MEANINGS = {
     "brokers": "The number of servers that store records",
     "controllers": "The number of servers that choose leaders",
+    "zones": "The number of racks, such as availability zones, over which the nodes are spread",
     "profile": "The brokers' timeouts; fast has about a tenth of Kafka's",
     "latency": "How long each message takes from one machine to another",
     "partitions": "The number of logs that the topic is split into",
