@@ -2,7 +2,8 @@
 // In a sweep, it is the run of the selected row.
 
 import { messagesView, offsetsView } from "../console/screen.js";
-import { sweep } from "../experiment/sweep.js";
+import { isEdited } from "../experiment/draft.js";
+import { isSweep, sweep } from "../experiment/sweep.js";
 import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { Player } from "../model/player.js";
@@ -114,9 +115,15 @@ export class Session {
     this.update(this.player.isComplete || isFirst || Boolean(message.moments));
   }
 
-  /** Whether the user opened only a scenario. One that they chose in the column, and ran, stays as it is. */
+  /** Whether the user opened only a scenario. One that they chose in the column, and ran or edited, stays as it is. */
   get #opensOnTable() {
-    return canSimulate && this.isOnResult && !this.changed && !this.#isAsked;
+    return canSimulate && this.isOnResult && !this.changed && !this.#isAsked && !isEdited(this);
+  }
+
+  /** Until the run's head arrives, the URL may yet be replaced by that of a table. */
+  get mayOpenOnTable() {
+    const hasAnswer = this.comparison || this.player.head.name !== undefined || this.player.error;
+    return !hasAnswer && !isSweep(this.origin) && this.#opensOnTable;
   }
 
   /** A new topic of the same name has other records in the same places. */

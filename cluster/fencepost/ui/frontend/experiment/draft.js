@@ -223,6 +223,8 @@ export function draftOf(session) {
   if (current?.query === query && current.session === session) return current;
   const isRunning = isSweep(origin) ? Boolean(sweep.cancel) : !comparison && !player.isComplete;
   // A saved sweep names its values in its result. An exported site would load a second simulator for the column.
-  current = isRunning && (origin.run || embedded) ? null : new ExperimentDraft(query, session);
+  // A draft is stored under its query, so that must be final.
+  const mustWait = (isRunning && (origin.run || embedded)) || session.mayOpenOnTable;
+  current = mustWait ? null : new ExperimentDraft(query, session);
   return current;
 }
