@@ -6,10 +6,10 @@ import re
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 from tests.cli.in_process import run_in_process
 from tests.ui.experiment_page import Experimenter
-from tests.ui.exported_site import CHROMIUM
+from tests.ui.exported_site import CHROMIUM, new_page
 from tests.ui.small_failures import SMALL_FAILURES
 
 from fencepost.ui.runs.sources import Source
@@ -113,3 +113,30 @@ def test_report_and_saved_folder_open_on_the_table_of_kinds(page: Page, url: str
         page.goto(address)
         expect_table_of_kinds(page)
         expect(page.get_by_role("button", name="broker-pause", exact=True)).to_be_disabled()
+
+
+def test_form_accepts_no_edit_until_its_url_is_final(page: Page, url: str) -> None:
+    held: list[Route] = []
+
+    def hold(route: Route) -> None:
+        held.append(route)
+
+    with new_page(page.context.browser) as own:
+        own.route("**/api/watch*", hold, times=1)
+        own.goto(f"{url}&{Source(text=SMALL_FAILURES.replace('1s}}', '9m}}')).query}")
+        expect(own.locator("#experiment")).to_be_visible()
+        assert own.evaluate("async () => (await import('/static/experiment/draft.js')).draftOf(session)") is None
+        held[0].continue_()
+        Experimenter(own).enter("Producer shop: library", "librdkafka")
+        assert "seeds=3" in own.url
+        own.reload()
+        expect(own.get_by_label("Producer shop: library", exact=True)).to_have_value("librdkafka")
+
+
+def test_finished_rows_survive_a_reload_while_the_table_runs(page: Page, url: str) -> None:
+    page.goto(f"{url}&{Source(text=SMALL_FAILURES, seeds=500).query}")
+    page.locator("#run-experiment").click()
+    page.wait_for_function("() => Object.keys(sessionStorage).some((key) => key.startsWith('sweep '))")
+    page.reload()
+    expect(page.locator("#results tbody th")).to_have_text(["broker-pause", "consumer-crash"])
+    expect(page.locator("#experiment-status")).to_contain_text("Stopped: ")

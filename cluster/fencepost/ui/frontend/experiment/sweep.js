@@ -52,7 +52,18 @@ export function watchSweep(query, receive, startJob) {
   /** The identity, progress and comparison. @type {Json} */ const results = {};
   let stopJob = () => {};
   let isStopped = false;
-  const keepResults = () => results.comparison && keep(query, results).catch(warnOfStorage);
+  let keeping = Promise.resolve();
+  let isQueued = false;
+
+  /** A reload leaves no time to compress, so each new table is kept. One write follows another. */
+  function keepResults() {
+    if (isQueued) return;
+    isQueued = true;
+    keeping = keeping.then(() => {
+      isQueued = false;
+      return keep(query, results).catch(warnOfStorage);
+    });
+  }
 
   /** @param {Json} message */
   function onMessage(message) {
@@ -64,10 +75,8 @@ export function watchSweep(query, receive, startJob) {
     for (const { runs } of message.comparison?.rows ?? []) for (const run of runs) Object.assign(run.source, scenario);
     for (const name of ["identity", "progress", "comparison"]) results[name] = message[name] ?? results[name];
     sweep.progress = results.progress ?? null;
-    if (message.end || message.error) {
-      sweep.cancel = null;
-      keepResults();
-    }
+    if (message.comparison) keepResults();
+    if (message.end || message.error) sweep.cancel = null;
     receive(message);
   }
 
@@ -92,7 +101,6 @@ export function watchSweep(query, receive, startJob) {
   function stop() {
     isStopped = true;
     stopJob();
-    if (sweep.cancel) keepResults();
     sweep.cancel = null;
   }
 

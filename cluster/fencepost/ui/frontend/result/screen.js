@@ -7,7 +7,7 @@ import { button, h } from "../draw/dom.js";
 import { withExperiment } from "../experiment/column.js";
 import { draftOf } from "../experiment/draft.js";
 import { tuneButton } from "../experiment/tune.js";
-import { heading, headingOf, causeList, replayCommands, verdict } from "./findings.js";
+import { causeList, heading, headingOf, replayCommands, verdict } from "./findings.js";
 import { importFindings } from "./imported.js";
 import { hidesSettings, incidentPage, leadingStory } from "./incident.js";
 import { accountSection, FIRST_OBSTACLES, momentPicture, runButtons, runDetails, unexpectedLines } from "./run.js";
