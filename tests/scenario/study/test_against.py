@@ -45,6 +45,28 @@ def test_only_rows_whose_verdict_or_limited_figure_changed_are_shown(was_s, now_
     assert (summary.preface, len(summary.tables[0].rows)) == (["a 1 → 2"], len(rows))
 
 
+@pytest.mark.parametrize(
+    ("was", "now", "cells"),
+    [
+        ({"p1": 2}, {"r1": 2, "p1": 8}, ["- → 2.0 s", "2.0 s → 8.0 s"]),
+        ({"r1": 8, "p1": 2}, {"p1": 8}, ["2.0 s → 8.0 s"]),
+        ({"p1": 2, "r1": 8}, {"r1": 8, "p1": 2}, ["8.0 s", "2.0 s"]),
+        ({"p1": 2}, {"renamed": 8}, ["2.0 s → 8.0 s"]),
+    ],
+)
+def test_check_whose_id_is_its_position_is_compared_with_the_same_condition(was, now, cells):
+    def answer_of(waits_s):
+        checks = tuple(
+            limit(client, wait_s)._replace(id=f"check-{number}", condition=f"finally delay({client}) < 10s")
+            for number, (client, wait_s) in enumerate(waits_s.items(), 1)
+        )
+        study = planned()
+        return Results(study, [outcome(checks=checks, combination=study.combinations[0])]).answer
+
+    table = against(answer_of(now), answer_of(was), []).table
+    assert list(map(table.rows[0].cell, table.columns)) == cells
+
+
 def test_kind_that_only_one_side_tries_is_named():
     both = answer_with({"broker-crash": 9, "broker-silent": 12})
     one = answer_with({"broker-crash": 9}, ("failures=[broker-crash]",))

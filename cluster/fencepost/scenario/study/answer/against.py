@@ -21,9 +21,11 @@ _UNCHECKED = (WRITE_WAIT, READ_WAIT, LOST)
 def against(answer: Answer, base: Answer, settings: Sequence[str]) -> Answer:
     """Return the answer with each figure that a check limits as it was and is. A short text has the rows that changed.
 
-    `settings` are those that differ. Checks are matched by their IDs, so two designs compare too.
+    `settings` are those that differ. Checks are matched by their conditions or else their IDs, so two designs compare.
     """
-    titles = _titles(base) | _titles(answer)
+    base = _with_ids_of(answer, base)
+    titles = _titles(answer)
+    titles |= {name: title for name, title in _titles(base).items() if name not in titles}
     has_time_limit = any(figure.is_time for figure in titles.values())
     columns = [*titles.values(), *(each for each in _UNCHECKED if not (each.is_time and has_time_limit))]
     earlier = {tuple(row.labels): row for row in _rows(base, titles)}
@@ -58,6 +60,24 @@ def against(answer: Answer, base: Answer, settings: Sequence[str]) -> Answer:
 
 def _checks(rows: Sequence[AnswerRow]) -> list[MeasuredCheck]:
     return [check for row in rows for outcome in row.outcomes for check in outcome.checks]
+
+
+def _with_ids_of(answer: Answer, base: Answer) -> Answer:
+    """Give each check of the base the ID of the scenario's check with its condition, because a default ID can shift."""
+    now, was = ({check.id: check.condition for check in _checks(each.rows)} for each in (answer, base))
+    unmatched = [name for name in now if was.get(name) != now[name]]
+    moved: dict[str, str] = {}
+    for name in (name for name in was if now.get(name) != was[name]):
+        if same := [own for own in unmatched if now[own] == was[name]]:
+            moved[name] = same[0]
+            unmatched.remove(same[0])
+    displaced = set(moved.values()) - moved.keys()
+
+    def renamed(outcome: Outcome) -> Outcome:
+        kept = (check for check in outcome.checks if check.id not in displaced)
+        return replace(outcome, checks=tuple(check._replace(id=moved.get(check.id, check.id)) for check in kept))
+
+    return replace(base, rows=[replace(row, outcomes=list(map(renamed, row.outcomes))) for row in base.rows])
 
 
 def _titles(answer: Answer) -> dict[str, Figure]:
