@@ -1,10 +1,13 @@
 """`run --against` names the settings that differ and the rows that changed, and leaves the verdict alone."""
 
+import json
 from pathlib import Path
+from unittest.mock import MagicMock
 
 import pytest
 from tests.scenario.study.sweep_runs import DOCUMENT, FAILURES, SHORT, Results, limit, outcome, planned
 
+from fencepost.cli.runs import base_study
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.project_file import located
 from fencepost.scenario.study.answer.against import against
@@ -112,3 +115,11 @@ def test_command_has_the_scenarios_own_exit_code_and_reports_a_mistake_in_the_ba
     (tmp_path / "base.yaml").write_text("lab: v2\nnme: x\n")
     done = command("--against=base.yaml")
     assert done.exit_code == 2 and "base.yaml" in done.stderr
+
+
+@pytest.mark.thorough
+def test_interrupt_in_the_base_keeps_the_scenarios_own_answer(command, monkeypatch, tmp_path):
+    monkeypatch.setattr(base_study, "run_study", MagicMock(side_effect=KeyboardInterrupt))
+    done = command("--against=short.yaml", "--all-variants", "--report=saved")
+    assert done.exit_code == 130 and "slower" in done.stdout
+    assert len(json.loads((tmp_path / "saved/summary.json").read_text())["comparison"]["rows"]) == 2

@@ -12,7 +12,6 @@ from fencepost.cli.runs.scenario_files import exit_with_problems, load
 from fencepost.scenario import ScenarioError, make_plan
 from fencepost.scenario.language.planning.failure_documents import sets_failures
 from fencepost.scenario.library import scenario_file
-from fencepost.scenario.study.answer.against import against
 from fencepost.scenario.study.answer.answer import Answer
 from fencepost.scenario.study.answer.answering import answer_of
 from fencepost.scenario.study.changed_settings import Design, changed_settings
@@ -51,8 +50,8 @@ class BaseStudy:
         design = Design(make_plan(request.document, None, request.overrides), _folder(place.file))
         return cls(file, replace(study, combinations=combinations, seeds=own.seeds), changed_settings(base, design))
 
-    def compared(self, answer: Answer, place: Place, workers: Workers) -> Answer:
-        """Run the base, and return the scenario's answer beside it."""
+    def run(self, place: Place, workers: Workers) -> Answer:
+        """Run the base, and return its answer."""
         # As in a sweep, an error of a simulated run is an outcome, so that it cannot decide the exit code.
         study, outcomes = replace(self.study, is_sweep=True), OutcomeSet(self.study)
         launch: Launch[object] = simulate if study.is_simulated else Launcher(place)
@@ -62,7 +61,7 @@ class BaseStudy:
                 draw_progress(outcomes.count, outcomes.expected_count, "runs of the base")
         finally:
             clear_progress()
-        return against(answer, answer_of(outcomes), self.settings)
+        return answer_of(outcomes)
 
 
 def _folder(file: Path) -> Path:

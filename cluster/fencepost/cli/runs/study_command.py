@@ -22,6 +22,7 @@ from fencepost.lab.errors import USAGE
 from fencepost.lab.output_files import replacing_named, require_new, require_own, require_places, require_replaceable
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario import Plan
+from fencepost.scenario.study.answer.against import against
 from fencepost.scenario.study.answer.answer import Answer
 from fencepost.scenario.study.answer.answering import answer_of
 from fencepost.scenario.study.outcome import CRASHED, Outcome
@@ -90,11 +91,12 @@ class StudyCommand:
         with self._replacing_outputs() as restore:
             try:
                 self._run_all(outcomes)
+                of_base = self.base and self.base.run(self.place, self.workers)
             except BaseException as error:
                 if outcomes.count and not (isinstance(error, Exception) and is_rejection(error)):
                     self.output.close(self._finish(outcomes, is_interrupted=True))
                 raise
-            answer = self._finish(outcomes)
+            answer = self._finish(outcomes, of_base)
             if _is_rejected(outcomes):
                 restore()
         if self._saved is not None and self._saved.newest is not None:
@@ -172,10 +174,10 @@ class StudyCommand:
         if self._saved is not None and launched is not None and launched.saved is not None:
             self._saved.merge(launched.saved)
 
-    def _finish(self, outcomes: OutcomeSet, *, is_interrupted: bool = False) -> Answer:
+    def _finish(self, outcomes: OutcomeSet, of_base: Answer | None = None, *, is_interrupted: bool = False) -> Answer:
         answer = answer_of(outcomes)
-        if self.base is not None and not is_interrupted:
-            answer = self.base.compared(answer, self.place, self.workers)
+        if self.base is not None and of_base is not None:
+            answer = against(answer, of_base, self.base.settings)
         try:
             self.output.finish(answer, outcomes, self._saved)
             if self._saved is not None and self._saves_afterwards and not is_interrupted:
