@@ -7,7 +7,7 @@ from decimal import Decimal
 from itertools import islice, pairwise
 
 import pytest
-from tests.scenario.study.sweep_runs import DOCUMENT, Results, in_rounds, planned
+from tests.scenario.study.sweep_runs import DOCUMENT, Results, in_rounds, limit, planned
 
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import Figures
@@ -285,6 +285,24 @@ def test_proposed_check_is_valid_and_limits_the_harm(harm, condition):
     problem = missing_check_problem(None, runs, [make_plan(DOCUMENT, None, ("clients/r1/group=billing",))])
     overrides = "clients/r1/group=billing", f"expect={problem.partition('expect: ')[2]}"
     assert [check.statement for check in make_plan(DOCUMENT, None, overrides).checks] == [condition]
+
+
+def test_search_in_which_no_value_works_has_a_cause_beside_one_with_a_threshold():
+    answer = swept(lambda value, _, acks: acks == "all" and value < 100, "acks=all,1").answer
+    assert answer.exit_code == 1
+    assert [cause.outcome.combination.values[0] for cause in answer.causes] == ["all", "1"]
+
+
+def test_check_that_fails_only_far_from_the_threshold_has_a_cause():
+    def run(combination, seed):
+        value = int(combination.values[0])
+        checks = (limit("near", value, 100), limit("far", value, 900))
+        return Outcome(combination, seed, "different" if value > 100 else "as-expected", Figures({LOST: 0}), checks)
+
+    plan = planned("linger.ms=10..1000", overrides=(CHECK,))
+    near, far = Results(plan, in_rounds(plan, run)).answer.causes
+    assert (near.check, far.check, far.text, far.subject) == ("near", "far", "Cause of far.", "linger.ms=1000")
+    assert int(near.outcome.combination.values[0]) <= 110
 
 
 @pytest.mark.thorough

@@ -10,12 +10,12 @@ from fencepost.analysis.report.figures.definitions import DEFINITIONS, Figure
 from fencepost.analysis.report.figures.measurement import harm_amounts, range_of
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.remarks import merged_sentences, sentences
-from fencepost.analysis.verdicts import PASS
+from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.analysis.wording import count, listed
 from fencepost.scenario.language.planning.broker_session import BROKER_SESSION, SHORT_SESSION_RISK
 from fencepost.scenario.study.answer import tables
 from fencepost.scenario.study.answer.answer import Answer, AnswerRow, Cause, FigureNote, Findings, Tables
-from fencepost.scenario.study.answer.causes import causes_of, subject_of
+from fencepost.scenario.study.answer.causes import causes_led_by, causes_of, subject_of
 from fencepost.scenario.study.answer.columns import with_sweep_columns
 from fencepost.scenario.study.answer.distribution import worst_harm_text
 from fencepost.scenario.study.answer.of_failures import findings_of_failures
@@ -24,7 +24,7 @@ from fencepost.scenario.study.answer.of_sweeps import findings_of_sweep
 from fencepost.scenario.study.answer.of_variants import findings_of_variants
 from fencepost.scenario.study.answer.row_names import with_rows
 from fencepost.scenario.study.answer.rows import Rows, rows_of
-from fencepost.scenario.study.outcome import CRASHED, Outcome, severity
+from fencepost.scenario.study.outcome import Outcome, severity
 from fencepost.scenario.study.outcome_set import OutcomeSet
 from fencepost.scenario.study.ranges.rounds import Searches
 from fencepost.scenario.study.study import Study
@@ -97,7 +97,7 @@ def _of_ranges(rows: Rows, searches: Searches) -> Answer:
     shown = tables.of_sweep(rows, with_sweep_columns(every_figure, study), every_figure)
     answer = _answer(rows, shown, findings_of_ranges(rows, searches, ranges), size)
     nearest = [run for result in ranges if (run := result.nearest_failure)]
-    crashed = [run for run in rows.outcomes if run.verdict == CRASHED]
+    without_boundary = [result.worst_run for result in ranges if result.verdict is FAIL]
     decisive = {combination for result in ranges for combination in result.decisive_combinations}
     in_summary = (group.combinations[0] in decisive for group in rows.groups)
     best = recommended(ranges)
@@ -105,9 +105,9 @@ def _of_ranges(rows: Rows, searches: Searches) -> Answer:
         answer,
         basis=_basis(study, f"up to {len(study.seeds)} seeds for each value"),
         rows=[replace(row, is_in_summary=is_kept) for row, is_kept in zip(answer.rows, in_summary, strict=True)],
-        worst_row=_worst_row(rows, nearest or rows.outcomes),
+        worst_row=_worst_row(rows, without_boundary or nearest or rows.outcomes),
         recommended_row=None if best is None else rows.index_of(best),
-        causes=causes_of(rows, [*crashed, *nearest], by_row=True) if nearest else answer.causes,
+        causes=causes_led_by(rows, [*nearest, *without_boundary]) if nearest else answer.causes,
         repeats_moments=study.repeats_moments and answer.findings.verdict is PASS,
         plotted=_plotted(study, shown, every_figure),
         searched=searched_values(rows, ranges),

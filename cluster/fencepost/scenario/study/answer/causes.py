@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Collection, Hashable, Iterable, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.report.measured_checks import MeasuredCheck
@@ -12,14 +12,16 @@ from fencepost.scenario.study.answer.rows import Rows
 from fencepost.scenario.study.outcome import CRASHED, Outcome, severity
 
 
-def causes_of(rows: Rows, outcomes: Iterable[Outcome], *, by_row: bool = False) -> list[Cause]:
+def causes_of(
+    rows: Rows, outcomes: Iterable[Outcome], *, by_row: bool = False, without: Collection[str] = ()
+) -> list[Cause]:
     """Return the crashes, then the failed checks, then the undecided ones. With `by_row`, each row has its own."""
     crashes: dict[str, Outcome] = {}
     by_check: dict[Hashable, list[tuple[MeasuredCheck, Outcome]]] = {}
     for outcome in outcomes:
         if outcome.verdict == CRASHED:
             crashes.setdefault(outcome.error, outcome)
-        for check in outcome.unexpected_checks:
+        for check in (check for check in outcome.unexpected_checks if check.id not in without):
             by_check.setdefault((check.id, by_row and outcome.combination), []).append((check, outcome))
     worst_runs = [max(runs, key=_badness) for runs in by_check.values()]
     worst_runs.sort(key=lambda pair: not pair[0].has_failed)
@@ -27,6 +29,14 @@ def causes_of(rows: Rows, outcomes: Iterable[Outcome], *, by_row: bool = False) 
     for check, outcome in worst_runs:
         causes.append(_unless_stated(_cause(rows, check, outcome), causes))
     return causes
+
+
+def causes_led_by(rows: Rows, outcomes: Sequence[Outcome]) -> list[Cause]:
+    """Return the crashes and the causes of each of some runs, and then those of the checks that only others break."""
+    crashed = [run for run in rows.outcomes if run.verdict == CRASHED]
+    causes = causes_of(rows, [*crashed, *outcomes], by_row=True)
+    explained = {cause.check for cause in causes}
+    return [*causes, *causes_of(rows, (run for run in rows.outcomes if run.verdict != CRASHED), without=explained)]
 
 
 def subject_of(rows: Rows, outcome: Outcome) -> str:

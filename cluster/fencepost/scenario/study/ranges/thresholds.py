@@ -65,6 +65,11 @@ class RangeResult:
         return next((self._bad_runs(failing)[0] for _, failing in self._boundaries), None)
 
     @property
+    def worst_run(self) -> Outcome:
+        """The worst run of any value. Only for a search that has an answer."""
+        return max((run for value in self.search.outcomes for run in self._runs_at(value)), key=severity)
+
+    @property
     def decisive_combinations(self) -> list[Combination]:
         """The ends of the range, and the values on both sides of each boundary."""
         values = {self.span.low, self.span.high}.union(*self._boundaries)
