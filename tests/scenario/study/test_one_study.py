@@ -239,3 +239,19 @@ def test_crashed_variant_does_not_end_the_others_and_is_an_error_in_junit(comman
     assert done.exit_code == 4 and "as written: crashed: ZeroDivisionError" in done.stdout
     suites = ElementTree.parse(tmp_path / "saved/junit.xml").getroot()
     assert sorted(suite.get("errors") for suite in suites) == ["0", "1"]
+
+
+@pytest.mark.parametrize(("seeds", "text"), [(1, "seeds 1 and 40."), (3, "seeds 1 to 3 and 40 to 42.")])
+def test_basis_has_the_seeds_of_a_variant_that_states_its_own(seeds, text):
+    document = FAILURES | {"variants": {"own": {"patch": {"seed": 40, "duration": "1s"}}}}
+    study = plan_study(StudyRequest(document=document, seeds=seeds))
+    assert Results(study).answer.basis.endswith(text)
+
+
+def test_worst_seed_of_several_variants_names_its_variant():
+    study = planned(seeds=2, has_all_variants=True)
+    runs = (
+        outcome(values={WAIT: 9} if (each.variant, seed) == ("slower", 2) else None, combination=each, seed=seed)
+        for each, seed in study.runs()
+    )
+    assert Results(study, runs).answer.most_harmed.finding.startswith("The worst seed was 2, for slower (")

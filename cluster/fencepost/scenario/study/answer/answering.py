@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.check_findings import failed_checks
 from fencepost.analysis.report.figures.definitions import DEFINITIONS, Figure
 from fencepost.analysis.report.figures.measurement import harm_amounts, range_of
@@ -152,7 +153,8 @@ def _most_harmed(rows: Rows, answer: Answer) -> Cause | None:
     if worst is None or not any(harm_amounts(worst.figures)):
         return None
     if not rows.study.variations:
-        return Cause("", f"The worst seed was {worst.seed} ({worst_harm_text(worst)}).", outcome=worst)
+        seed = ", for ".join(filter(None, (str(worst.seed), subject_of(rows, worst))))
+        return Cause("", f"The worst seed was {seed} ({worst_harm_text(worst)}).", outcome=worst)
     if worst.problem:
         return None
     subject = subject_of(rows, worst) or f"seed {worst.seed}"
@@ -192,6 +194,8 @@ def _basis(study: Study, seeds: str) -> str:
 
 
 def _seeds_text(study: Study) -> str:
-    if len(study.seeds) > 1:
-        return f"seeds {study.seeds[0]} to {study.seeds[-1]}"
-    return f"seed {listed(list(dict.fromkeys(str(seed) for _, seed in study.runs())))}"
+    """A variant that states its own seed begins there."""
+    firsts = list(dict.fromkeys(study.seeds.start + each.seed_offset for each in study.combinations))
+    further = len(study.seeds) - 1
+    spans = [f"{first} to {first + further}" if further else str(first) for first in firsts]
+    return f"{noun_for(len(firsts) + further, 'seed')} {listed(spans)}"
