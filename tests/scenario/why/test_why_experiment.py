@@ -14,6 +14,7 @@ from tests.scenario.why.lossy_scenario import CLUSTER, ONE_OF_TWO
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.cli.runs.why_output import findings_text
 from fencepost.scenario import make_all_plans, make_plan, read_document, run_in_simulation
+from fencepost.scenario.language.planning.broker_session import SHORT_SESSION_RISK
 from fencepost.scenario.language.planning.step_jitter import jittered
 from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.why.experiment import Experiment, Observed, observe
@@ -230,3 +231,18 @@ def test_changes_with_equal_figures_share_a_row():
     assert weaker.remarks == ("weakens a guarantee: sends fail after a shorter outage",)
     assert faults.rows[0].labels == ("without step blip", "without step cut")
     assert "without step blip, or\n" in findings_text(findings)
+
+
+@pytest.mark.thorough
+def test_saved_variants_state_the_risk_of_a_shorter_broker_session():
+    experiment, _ = finished("""
+lab: v2
+name: failover
+duration: 12s
+cluster: {brokers: 2, controllers: 1, topics: {orders: {replicas: [[b1, b2]]}}}
+clients: {shop: {produce: orders, rate: 1/s}}
+steps: [{id: crash, at: 1s, kill: b1}]
+""")
+    text = variants_text(experiment)
+    assert "with-broker-session-timeout-ms" in text and SHORT_SESSION_RISK in text
+    assert len(make_all_plans(read_document(text))) > 2

@@ -8,6 +8,7 @@ from itertools import count
 import yaml
 
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planning.broker_session import BROKER_SESSION, SHORT_SESSION_RISK
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.step_jitter import exact_times_patch
@@ -18,12 +19,15 @@ from fencepost.scenario.why.ranking import helpful
 def variants_text(experiment: Experiment) -> str:
     """Return a scenario file for the run as written, with a variant for each change that helped."""
     variants: Document = {}
-    for tested in helpful(experiment):
+    changes = helpful(experiment)
+    for tested in changes:
         name = "-".join(re.findall(r"[a-z0-9]+", tested.change.label.lower()))
         numbered = (name if number == 1 else f"{name}-{number}" for number in count(1))
         variants[next(free for free in numbered if free not in variants)] = _variant(experiment.document, tested)
     document = {**experiment.document, "variants": variants}
     text: str = yaml.safe_dump(document, sort_keys=False, allow_unicode=True, width=120, default_flow_style=None)
+    if any(tested.change.trade_off == SHORT_SESSION_RISK for tested in changes):
+        return f"# Some variants shorten {BROKER_SESSION}, which has a risk:\n# {SHORT_SESSION_RISK}.\n{text}"
     return text
 
 
