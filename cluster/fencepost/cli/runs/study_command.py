@@ -230,7 +230,7 @@ class StudyCommand:
         """Write the file of `--summary`, with the assumptions of an import."""
         from fencepost.scenario.study.formats.markdown import markdown_summary
 
-        command = self.place.command(self.request, self.study, self.base and self.base.file)
+        command = self.place.command(self.request, self.study, None if self.base is None else self.base.file)
         summary, plans = markdown_summary(answer, command), self.study.plans
         if imported := plans[0].scenario.imported:
             texts = (*imported.not_understood, *imported.assumptions)
