@@ -27,6 +27,18 @@ steps:
   - at: 500ms
     kill: b2  # the old machine
 """
+TWO_FAULTS = """lab: v2
+name: two-faults
+duration: 1s
+cluster: {brokers: 1, controllers: 1, profile: fast, topics: {orders: {replication-factor: 1}}}
+clients: {shop: {produce: orders, rate: 10/s, config: {linger.ms: 400}}}
+variants:
+  far:
+    patch:
+      steps: [{at: 0s, slow: shop -> b1, latency: 10ms}]
+      expect: [{id: quick, finally: delay(shop) < 1ms}]
+  near: {patch: {steps: [{at: 0s, slow: shop -> b1, latency: 1ms}]}}
+"""
 
 
 def csv_of_command(command: str, folder: Path) -> str:

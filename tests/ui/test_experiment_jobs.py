@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from tests.ui.experiment_samples import OWN, csv_of_command
+from tests.ui.experiment_jobs import form_after, job, settings, typed
+from tests.ui.experiment_samples import OWN, TWO_FAULTS, csv_of_command
 
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.language.document import with_override
@@ -21,7 +22,6 @@ from fencepost.ui.experiment.edits import edited
 from fencepost.ui.experiment.faults import fault_targets
 from fencepost.ui.runs.library import library
 from fencepost.ui.runs.sources import Source, parse_source
-from fencepost.ui.workers.worker import execute
 
 pytestmark = pytest.mark.thorough_except("is_rejected|link")
 
@@ -31,29 +31,6 @@ KEYS = "sasl.oauthbearer.jwks.endpoint.url"
 @pytest.fixture(autouse=True)
 def _in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-
-
-def job(name: str, query: str, kind: str = "job", **arguments: Any) -> list[dict[str, Any]]:
-    messages: list[str] = []
-    execute(json.dumps({kind: name, "arguments": {"query": query, **arguments}}), messages.append)
-    return list(map(json.loads, messages))
-
-
-def form_after(query: str, *edits: dict[str, Any]) -> dict[str, Any]:
-    form = {"query": query}
-    for edit in edits or [None]:
-        (message,) = job("experiment", form["query"], edit=edit)
-        assert "end" in message, message
-        form = message["end"]
-    return form
-
-
-def typed(path: str, text: str, index: int = 0) -> dict[str, Any]:
-    return {"path": path, "index": index, "typed": text}
-
-
-def settings(form: dict[str, Any]) -> dict[str, Any]:
-    return {setting["path"]: setting for group in form["groups"] for setting in group["settings"]}
 
 
 @pytest.mark.parametrize(
@@ -168,18 +145,6 @@ def test_offered_checks_and_new_faults_allow_for_the_first_join_of_only_a_new_gr
     assert settings(form)["steps/kill/at"]["values"] == [fault_at]
 
 
-TWO_FAULTS = """lab: v2
-name: two-faults
-duration: 1s
-cluster: {brokers: 1, controllers: 1, profile: fast, topics: {orders: {replication-factor: 1}}}
-clients: {shop: {produce: orders, rate: 10/s, config: {linger.ms: 400}}}
-variants:
-  far:
-    patch:
-      steps: [{at: 0s, slow: shop -> b1, latency: 10ms}]
-      expect: [{id: quick, finally: delay(shop) < 1ms}]
-  near: {patch: {steps: [{at: 0s, slow: shop -> b1, latency: 1ms}]}}
-"""
 EDITS_OF_FAR = typed("expect/quick/finally", "300ms"), typed("steps/step-1/latency", "20ms"), typed("duration", "2s")
 
 

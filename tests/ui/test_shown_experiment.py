@@ -10,8 +10,9 @@ from typing import Any
 
 import pytest
 from tests.cli.in_process import run_in_process
+from tests.ui.experiment_jobs import form_after, job, settings, typed
+from tests.ui.experiment_samples import TWO_FAULTS
 from tests.ui.small_failures import SMALL_FAILURES
-from tests.ui.test_experiment_jobs import TWO_FAULTS, form_after, job, settings, typed
 
 from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.scenario import Plan
@@ -156,7 +157,7 @@ def test_command_and_source_of_a_row_give_its_verdict(source: Source) -> None:
     table = [message for message in job("sweep", source.query, asked=True) if "comparison" in message][-1]["comparison"]
     for run in (run for row in table["rows"] for run in row["runs"]):
         exit_code = (FAIL if run["problem"] else PASS).exit_code
-        for text in {form["download"], form["scenario"]["text"]}:
+        for text in dict.fromkeys([form["download"], form["scenario"]["text"]]):
             Path(form["file"]).write_text(text)
             replayed = run_in_process(*shlex.split(run["replay"])[1:])
             assert replayed.returncode == exit_code, (run, replayed.stdout, replayed.stderr)

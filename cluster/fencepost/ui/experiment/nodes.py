@@ -33,7 +33,7 @@ class NodeLayout:
         self._cluster: Document = cluster if isinstance(cluster, dict) else {}
         self.values: dict[str, list[Any]] = {path: [self._cluster.get(_key(path))] for path in NODE_PATHS}
         for variation in draft.variations:
-            for path in self.values.keys() & draft.paths_of(variation.name):
+            for path in filter(NODE_PATHS.__contains__, draft.paths_of(variation.name)):
                 self.values[path] = list(map(read_value, variation.values))
 
     @property
