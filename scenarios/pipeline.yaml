@@ -26,5 +26,6 @@ clients:  # add the configs that your services set, such as config: {session.tim
 failures: all  # or a list, such as [broker-silent, deploy]
 
 expect:  # Kafka's default timeouts need limits as long as these: write your own
-  - {id: tracked, finally: "delay(gateway -> group:tracker) < 120s"}  # for a percentile, add `, p99` after the group
+  - {id: everyday, finally: "delay(gateway -> group:tracker, p99) < 10s", under: [no-failure, deploy]}  # only under these
+  - {id: tracked, finally: "delay(gateway -> group:tracker) < 120s"}
   - {id: routed, finally: copied-at-least-once}

@@ -39,7 +39,7 @@ def test_stub_is_up_to_date():
 
 
 def test_check_keywords_cover_the_scenario_keys():
-    assert set(Check.model_fields) - {"id"} <= set(CheckKeys.__annotations__)
+    assert set(Check.model_fields) - {"id", "under"} <= set(CheckKeys.__annotations__)
 
 
 @pytest.mark.extended

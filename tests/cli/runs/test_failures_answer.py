@@ -117,8 +117,8 @@ def test_answer_stays_short_with_many_broken_checks(passed):
 
 
 def test_answer_without_all_its_runs_is_no_pass(passed):
-    assert results_of_example(passed).closing_line() == "PASS: Every check holds under 12 kinds of failure."
-    assert results_of_example(passed, seed_count=2).closing_line().startswith("INCONCLUSIVE: Only 20 of 40 runs")
+    assert results_of_example(passed).closing_line() == "PASS: Every check holds under 14 kinds of failure."
+    assert results_of_example(passed, seed_count=2).closing_line().startswith("INCONCLUSIVE: Only 25 of 50 runs")
 
 
 @pytest.mark.parametrize(
@@ -126,10 +126,10 @@ def test_answer_without_all_its_runs_is_no_pass(passed):
     [
         (
             {"outcome": "violated", "expected": "violated"},
-            "Check reads failed as expected in deploy. Every other check holds under 12 kinds of failure.",
+            "Check reads failed as expected in client-cut. Every other check holds under 14 kinds of failure.",
             "PASS: failed as expected",
         ),
-        ({"outcome": "unknown", "unseen": True}, "Every observable check holds under 12 kinds of failure.", "PASS"),
+        ({"outcome": "unknown", "unseen": True}, "Every observable check holds under 14 kinds of failure.", "PASS"),
     ],
 )
 def test_pass_does_not_claim_a_check_that_did_not_hold(passed, changes, finding, verdict):

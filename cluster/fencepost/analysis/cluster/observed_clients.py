@@ -59,6 +59,10 @@ class ProduceOutcomes:
         """A key for each batch that awaits its response. A retry of the same batch has the same key."""
         return frozenset(self._pending)
 
+    def pending_appends(self) -> list[tuple[str, ProduceAppended]]:
+        """Return those batches, each with the broker that appended it."""
+        return [(pending.broker, pending.batch) for pending in self._pending.values()]
+
     def _is_superseded(self, broker: str, batch: ProduceAppended | ProduceCompleted) -> bool:
         """Whether a former leader, perhaps after a pause, handles a request that was already retried on the new one."""
         leader, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))

@@ -34,13 +34,14 @@ def validate(
     It also runs the simulator, to check an exercise's solution and the points at which a lesson pauses. No command in
     a file is executed.
     """
-    from fencepost.scenario import ScenarioError, make_all_plans
+    from fencepost.scenario import ScenarioError
     from fencepost.scenario.language.planning.planner import check_lesson
+    from fencepost.scenario.study.cases import plans_to_validate
 
     code = 0
     for file in files:
         try:
-            plans = make_all_plans(load(file))
+            plans, kinds = plans_to_validate(load(file))
             check_lesson(plans[0])
             backends = _backends(plans, on)
             _check_backends(plans, backends)
@@ -51,9 +52,16 @@ def validate(
             code = USAGE
             report_problems(file, error.problems)
         else:
-            variants = "1 variant" if len(plans) == 2 else f"{len(plans) - 1} variants"
-            typer.echo(f"{file}: sound, with {variants}")
+            typer.echo(f"{file}: sound, with {_contents(len(plans) - 1 - len(kinds), len(kinds))}")
     raise typer.Exit(code)
+
+
+def _contents(variants: int, kinds: int) -> str:
+    from fencepost.analysis.wording import count
+
+    if not kinds:
+        return count(variants, "variant")
+    return f"{count(kinds, 'kind')} of failure" + (f" and {count(variants, 'variant')}" if variants else "")
 
 
 def _backends(plans: Sequence[Plan], on: str | None) -> Sequence[World]:

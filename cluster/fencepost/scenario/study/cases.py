@@ -9,6 +9,7 @@ from fencepost.base.fault_catalogue import kind_of
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.failures import KINDS
+from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan, standard_failures, with_failures
 from fencepost.scenario.language.planning.standard_failures import FailureCase
@@ -73,6 +74,16 @@ def choose_failures(
         plans = [plan for plan in plans if plan.variant in own or by_name[plan.variant or ""].kind not in lacking]
         left_out.update(lacking.items())
     return ChosenFailures(plans, by_name, left_out, failures.under)
+
+
+def plans_to_validate(document: Document) -> tuple[list[Plan], list[str]]:
+    """Return the plans as written, of one case of each kind of failure, and of the variants. Also return those kinds.
+
+    Raises ScenarioError.
+    """
+    cases = {case.kind: case.name for case in standard_failures(document).cases}
+    names = [None, *cases.values(), *check_schema(document).variants]
+    return [make_plan(document, name) for name in dict.fromkeys(names)], list(cases)
 
 
 def _lacking(kinds: Sequence[str], backends: Sequence[str]) -> dict[str, str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.planning.step_jitter import common_delay_max_us, movable_steps
+from fencepost.scenario.language.planning.step_jitter import common_delay_max_us, duration_patch, movable_steps
 
 _DELAYS = (0.62, 0.23, 0.87)
 """Shares of the greatest delay. None is a multiple of another, so no period gives them one phase."""
@@ -21,4 +21,4 @@ def other_moments(plan: Plan) -> list[Document]:
 
 def _delayed(plan: Plan, delay_us: int) -> Document:
     steps = {step: {"at": f"{time_us + delay_us}us"} for step, time_us in movable_steps(plan).items()}
-    return {"duration": f"{plan.scenario.duration + delay_us}us", "steps": steps}
+    return {**duration_patch(plan, plan.scenario.duration + delay_us), "steps": steps}

@@ -137,6 +137,8 @@ def _slower_work(plan: Plan, rates: Mapping[str, int]) -> dict[Path, str | int] 
 
 def _shorter_duration_s(plan: Plan, result: RunResult) -> int | None:
     """Return a time soon after the last step and the last harm. A fault that is never undone counts by its start."""
+    if plan.scenario.is_settled:
+        return None
     written_s = plan.scenario.duration / US_PER_SECOND
     steps_s = (time_s for step in result.timeline.steps for period in step.periods for time_s in period)
     times_s = [time_s for time_s in steps_s if time_s < written_s]

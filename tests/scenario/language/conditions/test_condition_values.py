@@ -78,7 +78,8 @@ def test_values_change_only_on_their_declared_events() -> None:
                     undeclared[value.name, arguments, traced.event.kind] = (before, after)
         previous = current
     assert not undeclared, "\n".join(map(str, undeclared.items()))
-    assert {value.name for value in VALUES if value.kinds} - changed <= {"failed", "unknown", "overwritten-entries"}
+    unchanged = {value.name for value in VALUES if value.kinds} - changed
+    assert unchanged <= {"failed", "unknown", "overwritten-entries", "commit-lag"}  # that needs the clients' ledger
 
 
 @pytest.mark.thorough

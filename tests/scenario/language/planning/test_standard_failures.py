@@ -21,16 +21,16 @@ def example(**patch):
     return patched(EXAMPLE, patch)
 
 
-def names(document, kind="", overrides=()):
-    return [case.name for case in standard_failures(document, overrides).cases if case.name.startswith(kind)]
+AIMED = ("-at-work", "-unanswered", "-in-transaction")
+
+
+def names(document, kind="", overrides=(), *, aimed=False):
+    cases = standard_failures(document, overrides).cases
+    return [case.name for case in cases if case.name.startswith(kind) and case.name.endswith(AIMED) == aimed]
 
 
 def step_of(document, variant, step="failure", overrides=()):
     return next(own for own in make_plan(document, variant, overrides).document["steps"] if own["id"] == step)
-
-
-def duration_s(document, variant):
-    return make_plan(document, variant).scenario.duration / 1e6
 
 
 def problem_of(document, variant=None):
@@ -119,7 +119,7 @@ def test_zone_keeps_one_instance_only_of_a_client_that_has_none_elsewhere():
 
 def test_kind_that_does_not_apply_is_left_out_of_all_but_rejected_in_a_list():
     assert list(standard_failures(example(**WITHOUT_RACKS)).left_out) == ["zone-crash", "zone-silent"]
-    assert "zone-crash does not apply: no node has a rack" in problem_of(
+    assert "zone-crash does not apply: no broker has a rack" in problem_of(
         example(**WITHOUT_RACKS, failures=["zone-crash"])
     )
 
@@ -157,18 +157,59 @@ def test_fixed_window_must_cover_the_failure(window, is_covered):
         assert "expect/fast: its scope does not cover" in problem_of(document)
 
 
-def test_load_lasts_for_the_window_of_a_check_on_the_failure_which_the_baseline_omits():
+def test_baseline_omits_a_check_on_the_failure():
     document = example(expect=[{"always": "delay(shop) < 5s", "between": ["failure", "failure + 90s"]}])
-    assert duration_s(document, "broker-restart") > 92
     assert make_plan(document).checks == ()
 
 
 @pytest.mark.parametrize(
-    "patch",
-    [{"expect": [{"always": "lag(group:billing) < 100"}]}, {"clients": {"worker": {"work": "400ms"}}}],
+    ("clients", "expected"),
+    [
+        ({"worker": {"work": None}}, []),
+        ({}, ["consumer-crash-worker-1-at-work"]),
+        ({"worker": {"work": None, "library": "librdkafka"}}, []),
+        (
+            {"worker": {"work": None, "commit": "before"}},
+            ["zone-crash-a-worker-1-at-work", "consumer-crash-worker-1-at-work"],
+        ),
+        (
+            {"shop": {"library": "librdkafka"}, "worker": None},
+            ["broker-crash-leader-orders-0-shop-unanswered", "zone-crash-a-shop-2-unanswered"],
+        ),
+        ({"shop": {"library": "librdkafka", "acks": 1}, "worker": None}, []),
+        (
+            {"shop": {"transactional-id": "t", "transaction": "1s"}, "worker": None},
+            [
+                "broker-crash-leader-orders-0-shop-in-transaction",
+                "broker-crash-txn-coordinator-shop-in-transaction",
+                "zone-crash-a-shop-1-in-transaction",
+            ],
+        ),
+    ],
 )
-def test_load_outlasts_the_session_only_if_the_backlog_matters(patch):
-    assert duration_s(EXAMPLE, "consumer-crash-worker-1") < 45 < duration_s(example(**patch), "consumer-crash-worker-1")
+def test_only_a_design_with_a_dangerous_window_has_cases_that_wait_for_it(clients, expected):
+    assert (
+        names(example(clients=clients, expect=[]), ("broker-crash", "zone-crash-a", "consumer-crash"), aimed=True)
+        == expected
+    )
+
+
+def test_follower_in_the_rack_of_a_reader_is_a_target():
+    topics = {"orders": {"partitions": None, "replication-factor": None, "replicas": [["b1", "b2", "b3"]]}}
+    document = example(cluster={"topics": topics}, clients={"worker": None}, expect=[], failures=["broker-silent"])
+    assert names(document) == ["broker-silent-b1", "broker-silent-b2"]
+    reader = {"consume": "orders", "config": {"client.rack": "c"}}
+    assert "broker-silent-b3" in names(patched(document, {"clients": {"reader": reader}}))
+
+
+def test_rack_of_a_client_that_has_no_node_is_named():
+    assert "Rack x of shop has no node." in make_plan(example(clients={"shop": {"rack": "x"}}), "zone-crash-a").warnings
+    without_racks = example(cluster=WITHOUT_RACKS["cluster"])
+    assert standard_failures(without_racks).left_out["zone-crash"].endswith("although a client is in a, b and c")
+
+
+def test_failures_without_a_value_is_rejected():
+    assert "failures: it has no value" in problem_of(EXAMPLE | {"failures": None})
 
 
 def test_failure_waits_for_a_new_group_to_join_and_commit():
@@ -191,7 +232,6 @@ def test_own_steps_happen_in_every_case_and_own_variants_follow_the_cases():
         ("controller-crash", ["late", "then", "failure"]),
         ("weak", ["late"]),
     ]
-    assert duration_s(document, "controller-crash") > 40
     assert [plan.warnings for plan in plans[1:]] == [(), ("a run without the step failure leaves out then",)]
 
 
@@ -207,10 +247,9 @@ def test_baseline_document_gets_the_cases_of_a_later_change():
     assert [plan.variant for plan in make_all_plans(changed)] == [None, "deploy-worker"]
 
 
-@pytest.mark.parametrize(("stated", "is_kept"), [("5s", False), ("90s", True)])
-def test_stated_duration_is_the_least_that_a_case_has(stated, is_kept):
-    expected_s = 90 if is_kept else duration_s(EXAMPLE, "controller-crash")
-    assert duration_s(example(duration=stated), "controller-crash") == expected_s
+def test_stated_duration_is_the_least_that_a_case_has():
+    plan = make_plan(example(duration="90s"), "controller-crash")
+    assert plan.scenario.is_settled and max(step.at_us for step in plan.steps) == 90_000_000
 
 
 def test_only_a_producer_that_sends_rarely_gets_records_at_the_failure():
@@ -262,6 +301,10 @@ def test_own_step_on_a_broker_makes_each_running_leader_a_target(step, expected)
 def test_broker_that_an_own_step_takes_down_later_or_for_a_while_is_still_a_target():
     assert targets_of(four_brokers({"at": "40s", "stop": "b2"}, topics={})) == ["b1", "b2", "b3", "b4"]
     assert len(targets_of(four_brokers({"at": "1s", "stop": "b2", "for": "1s"}, topics={}))) == 7
+
+
+def test_every_broker_is_a_target_if_a_step_creates_a_topic():
+    assert targets_of(four_brokers({"at": "0s", "create-topic": {"topic": "audit"}})) == ["b1", "b2", "b3", "b4"]
 
 
 def test_broker_that_is_also_a_controller_differs_from_one_that_is_not():

@@ -42,6 +42,8 @@ class UnfinishedWait:
     """Whether a reader had finished every record, and waited only because producers could not write more."""
     unwritable: Collection[str] = ()
     """The partitions that served neither this producer nor any other, and their topics."""
+    no_end: str = ""
+    """Why it has no bound, if a run that kept its load has shown that."""
 
     @property
     def is_of_application(self) -> bool:

@@ -74,6 +74,7 @@ class OutageTracker:
         self._unread_at_healing: set[Reader] = set()
         self.last_commit_us: dict[str, int] = {}
         """By group."""
+        self.last_commit_of_client_us: dict[str, int] = {}
         self._fired_us: dict[str, int] = {}
         self._first_silence_us: dict[str, int] = {}
         self._steps_at_healing: list[str] = []
@@ -135,7 +136,7 @@ class OutageTracker:
         self.faults.update(traced.time_us, OutageState("a step is active") if self.state.active_steps else None)
 
     def _on_commit(self, traced: Traced, event: OffsetCommitted) -> None:
-        self.last_commit_us[event.group] = traced.time_us
+        self.last_commit_us[event.group] = self.last_commit_of_client_us[event.client] = traced.time_us
 
     def _on_workload(self, traced: Traced, event: WorkloadStarted) -> None:
         """Record the delays that a workload's own settings cause in its topic, because those are no outage."""

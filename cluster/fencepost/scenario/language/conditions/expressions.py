@@ -13,10 +13,12 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
+from random import Random
 from typing import Literal
 
 from fencepost.analysis.clients import client_values
 from fencepost.analysis.clients.activity import Clients
+from fencepost.analysis.cluster.crash_windows import unanswered
 from fencepost.analysis.cluster.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MAX
 from fencepost.analysis.cluster.metrics.definition import Counter, Gauge, LatencyMetric
 from fencepost.analysis.cluster.state import ClusterState
@@ -36,10 +38,15 @@ from fencepost.lab.faults.instances import Application
 from fencepost.lab.quantities import DURATION, parse_duration_us, parse_offset_us
 from fencepost.lab.selectors import (
     Bindings,
+    Name,
     SelectorError,
     check_coordinated,
     check_partition,
+    check_selector,
     did_you_mean,
+    parse_selector,
+    parts_of,
+    resolve,
 )
 from fencepost.scenario.language.conditions.chain_arguments import Route, find_chain
 from fencepost.scenario.language.conditions.comparisons import COMPARISONS, Value, is_missing, size_of
@@ -897,6 +904,8 @@ class _Parser:
             """Default to 0 for a built-in workload that has not started. Other clients' values stay unknown."""
             return lambda scope: (read(scope) or 0) if first in scope.view.declared and not is_program else read(scope)
 
+        if function == "unanswered" and len(options) == 1:
+            return self._unanswered_by(client, options[0])
         if function == "errors":
             _check_error_filter(options)
         elif options:
@@ -908,6 +917,15 @@ class _Parser:
             part.sent = lambda scope: client_values.count(scope.view, client, "sent")
         if function in ("acked", "consumed"):
             part.per_second = reading(lambda scope: client_values.rate(scope.view, client, function, scope.now_us))
+        return part
+
+    def _unanswered_by(self, client: str, brokers: str) -> _Operand:
+        words, selector = self.vocabulary, parse_selector(brokers)
+        check_selector(selector, words.nodes, words.topics, words.racks)
+        if "$" in brokers or "rest" in (part.text for part in parts_of(selector) if isinstance(part, Name)):
+            raise SelectorError(f"{self.text!r}: name the brokers by their roles, as in leader(orders-0)")
+        part = _defined(VALUES_OF[Argument.CLIENT]["unanswered"], client)
+        part.value = lambda scope: unanswered(scope.view, client, resolve(selector, scope.view, rng=Random(0)))
         return part
 
     def _latency(self, client: str, options: tuple[str, ...]) -> _Operand:

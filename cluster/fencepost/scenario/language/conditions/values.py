@@ -13,7 +13,7 @@ from enum import Enum, auto
 from functools import partial
 
 from fencepost.analysis.clients import client_values, group_values
-from fencepost.analysis.cluster import quorum_values, unnoticed
+from fencepost.analysis.cluster import crash_windows, quorum_values, unnoticed
 from fencepost.analysis.cluster.changes import (
     CLIENT_CHANGES,
     COMPACTION_CHANGES,
@@ -167,6 +167,11 @@ _CONSUMED_CHANGES = (
     ShareRecordProcessed.kind,
 )
 _POSITION_CHANGES = (*_CONSUMED_CHANGES, ConsumerPlaced.kind)
+_COMMIT_LAG_CHANGES = (
+    *GROUP_LAG_CHANGES,
+    *_POSITION_CHANGES,
+    *(event.kind for event in (RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown)),
+)
 _GROUP_CHANGES = (GroupStateChanged.kind,)
 _GROUP_COUNTS = ("rebalances", "moved")
 
@@ -222,6 +227,8 @@ VALUES = (
     _number("committed", _KEY, group_values.committed, (*MEMBER_CHANGES, *OFFSET_CHANGES)),
     _number("lag", _KEY, group_values.lag, GROUP_LAG_CHANGES, of_running_clients=True),
     _names("txn-state", _KEY, ClusterState.transaction_state, (TransactionStateChanged.kind,), needs_insight=True),
+    _number("txn-partitions", _KEY, crash_windows.transaction_partitions,
+            (*STABLE_OFFSET_CHANGES, TransactionStateChanged.kind), needs_insight=True),
     _names("coordinator", _KEY, _coordinator, STATE_CHANGES),
 
     _names("rack", _RACK, _brokers_in_rack, ()),
@@ -234,6 +241,8 @@ VALUES = (
     _number("assigned", _CLIENT, client_values.assigned, (*MEMBER_CHANGES, *_POSITION_CHANGES),
             of_running_clients=True),
     _number("lag", _CLIENT, client_values.lag, (*GROUP_LAG_CHANGES, *_POSITION_CHANGES), of_running_clients=True),
+    _number("commit-lag", _CLIENT, crash_windows.commit_lag, _COMMIT_LAG_CHANGES, of_running_clients=True),
+    _number("unanswered", _CLIENT, crash_windows.unanswered, (*PRODUCE_CHANGES, *LOG_CHANGES), needs_insight=True),
 
     _names("leader", _REPLICA, _role(ClusterState.believed_leader), STATE_CHANGES, needs_insight=True),
     _number("leader-epoch", _REPLICA, partial(_believed, field="leader_epoch"), STATE_CHANGES, needs_insight=True),

@@ -19,7 +19,7 @@ FAILURE_STEP = "failure"
 NO_FAILURE = "no-failure"
 UNDER = "under"
 
-Victim = Literal["nothing", "broker", "all-brokers", "controller", "zone", "member", "deployment"]
+Victim = Literal["nothing", "broker", "all-brokers", "controller", "zone", "member", "deployment", "all-clients"]
 
 
 @dataclass(frozen=True)
@@ -30,6 +30,8 @@ class Kind:
     verb: str
     options: Mapping[str, object] = field(default_factory=dict)
     """The step's other keys."""
+    argument: str = ""
+    """The verb's argument, if that is more than the victim, which replaces the braces."""
     numbers: Mapping[str, str] = field(default_factory=dict)
     """The durations that a user may change, with their defaults. Each is a key of the step too."""
     step_keys: Mapping[str, str] = field(default_factory=dict)
@@ -38,13 +40,15 @@ class Kind:
     """What its numbers mean."""
     has_lagging_cases: bool = False
     """Whether it can lose the records that followers lack."""
+    has_aimed_cases: bool = False
+    """Whether it does its worst in the short windows of `failure_windows`."""
     is_in_all: bool = True
 
 
 KINDS: Mapping[str, Kind] = {
     NO_FAILURE: Kind("nothing", "", is_in_all=False),
-    "broker-crash": Kind("broker", "kill", has_lagging_cases=True),
-    "broker-silent": Kind("broker", "isolate"),
+    "broker-crash": Kind("broker", "kill", has_lagging_cases=True, has_aimed_cases=True),
+    "broker-silent": Kind("broker", "isolate", has_aimed_cases=True),
     "broker-pause": Kind("broker", "pause", numbers={"for": "5s"}, description="How long a broker is frozen."),
     "slow-disk": Kind(
         "broker",
@@ -62,18 +66,29 @@ KINDS: Mapping[str, Kind] = {
     ),
     "controller-crash": Kind("controller", "kill"),
     "controller-silent": Kind("controller", "isolate"),
-    "zone-crash": Kind("zone", "kill", has_lagging_cases=True),
-    "zone-silent": Kind("zone", "isolate"),
+    "zone-crash": Kind("zone", "kill", has_lagging_cases=True, has_aimed_cases=True),
+    "zone-silent": Kind("zone", "isolate", has_aimed_cases=True),
     "consumer-crash": Kind(
-        "member", "kill", numbers={"down": "2s"}, step_keys={"down": "for"}, description="How long a member stays down."
+        "member",
+        "kill",
+        numbers={"down": "2s"},
+        step_keys={"down": "for"},
+        description="How long a member stays down.",
+        has_aimed_cases=True,
     ),
-    "consumer-pause": Kind("member", "pause", numbers={"for": "5s"}, description="How long a member is frozen."),
+    "consumer-pause": Kind(
+        "member", "pause", numbers={"for": "5s"}, description="How long a member is frozen.", has_aimed_cases=True
+    ),
     "deploy": Kind(
         "deployment",
         "rolling-restart",
         {"surge": "25%", "unavailable": "25%"},  # Kubernetes' defaults
         numbers={"up": "10s"},
         description="How long a new instance takes to become ready.",
+    ),
+    "connection-silent": Kind("broker", "blackhole", argument="clients -> {}", has_aimed_cases=True),
+    "client-cut": Kind(
+        "all-clients", "isolate", numbers={"for": "10s"}, description="How long the clients are cut off."
     ),
 }
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Callable
 from typing import Annotated, Any, Literal
 
 from pydantic import Discriminator, Field, Tag, ValidationError, field_validator, model_validator
@@ -37,6 +39,7 @@ AnyClient = Annotated[
     Discriminator(_client_model),
 ]
 
+SETTLED = "settled"
 CHECK_KINDS = ("always", "never", "sometimes", "eventually", "finally")
 
 
@@ -149,6 +152,7 @@ class Scenario(Strict):
     what_if: bool | None = None
     """Whether this is a changed copy, to which the original's expected failures do not apply."""
     duration: DurationUs = 60_000_000
+    """How long the load lasts, or `settled`: until the clients have recovered. The default is then only an estimate."""
     overtime: bool | None = None
     """Whether the faults stay beyond `duration` while something waits. By default they do, but a lesson or an imported
     scenario has overtime only for an open check."""
@@ -172,6 +176,18 @@ class Scenario(Strict):
     """The IDs of the checks that only describe this run. With `what-if`, they may have any outcome."""
     variants: dict[str, Variant] = Field(default_factory=dict)
     sweep: Annotated[SweepSection, BuiltOnUse(SweepSection)] | None = None
+
+    _is_settled: bool = False
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether it has `duration: settled`."""
+        return self._is_settled
+
+    @property
+    def steps_until_us(self) -> int:
+        """Until when a step may begin."""
+        return sys.maxsize if self._is_settled else self.duration
 
     @property
     def summary(self) -> str:
@@ -210,6 +226,27 @@ class Scenario(Strict):
             for name, client in given["clients"].items()
         }
         return {**given, "clients": clients}
+
+    @model_validator(mode="wrap")
+    @classmethod
+    def _with_settled_duration(cls, given: Any, validate: Callable[[Any], Scenario]) -> Scenario:
+        is_settled = isinstance(given, dict) and given.get("duration") == SETTLED
+        scenario = validate({key: value for key, value in given.items() if key != "duration"} if is_settled else given)
+        scenario._is_settled |= is_settled
+        unpaced = next((name for name, client in scenario.clients.items() if client.has_max_rate), None)
+        if unpaced and (is_settled or scenario.failures is not None):
+            needing = f"duration: {SETTLED}" if is_settled else "`failures`"
+            raise ValueError(
+                f"{unpaced} has rate: max, whose backlog never ends, and {needing} waits for that: write a rate"
+            )
+        return scenario
+
+    @field_validator("failures", mode="before")
+    @classmethod
+    def _failures_have_value(cls, given: Any) -> Any:
+        if given is None:
+            raise ValueError("it has no value: write all, or a list of kinds such as [broker-crash, deploy]")
+        return given
 
     @model_validator(mode="after")
     def _under_needs_failures(self) -> Scenario:

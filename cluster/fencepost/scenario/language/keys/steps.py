@@ -84,6 +84,7 @@ class Step(Strict):
     every: Annotated[Every, BeforeValidator(_every, json_schema_input_type=str | Every)] | None = None
     when: str | None = None
     timeout: DurationUs = 30_000_000
+    on_timeout: Literal["skip", "fire"] = Field("skip", description="what the step does if `when` does not come true")
     heal: str | None = None
     reconfigure: Reconfiguration | None = None
     scale: str | None = Field(None, description="start or gracefully stop the highest instances of this client")
@@ -164,6 +165,8 @@ class Step(Strict):
             raise ValueError("a step needs a trigger: at, after, every or when")
         if self.at is not None and (self.after is not None or self.when is not None):
             raise ValueError("at cannot be combined with other triggers; after and when may be combined")
+        if self.on_timeout == "fire" and self.when is None:
+            raise ValueError("on-timeout is for a step with when")
         if self.every is not None and self.when is not None:
             raise ValueError("every cannot be combined with when; use at or after to set its start")
 

@@ -20,6 +20,8 @@ def plan_check(
 
     Raises ValueError for an unknown name.
     """
+    if check.under:  # a case of the standard failures has removed it
+        raise ValueError("under is only for a scenario with `failures`")
     kind = check.kinds[0]
     statement = check.statement(kind)
     assert statement is not None

@@ -13,7 +13,16 @@ from fencepost.scenario.language.keys.field_types import IDENTIFIER
 from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.setting_names import with_setting
 
-_RESERVED_STEPS = (FAILURE_STEP, "followers-lag", "lost-clients")
+_RESERVED_STEPS = (
+    FAILURE_STEP,
+    "followers-lag",
+    "lost-clients",
+    "input-waits",
+    "clients-ready",
+    "slow-work",
+    "usual-work",
+    "stated-duration",
+)
 
 
 def sets_failures(override: str) -> bool:

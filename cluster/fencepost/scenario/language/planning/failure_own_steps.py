@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.faults.actions import FaultAction
+from fencepost.lab.operations.validation import topics_after
 from fencepost.lab.selectors import Name, Selector
 from fencepost.scenario.language.keys.failures import FAILURE_STEP
 from fencepost.scenario.language.planning.plan import Plan, PlannedStep
@@ -24,6 +27,20 @@ def changes_brokers(plan: Plan) -> bool:
     """Whether a step may make brokers differ that are alike at the start."""
     steps = [step for step in plan.steps if step.id != FAILURE_STEP]
     return any(step.verb in _PLACEMENT_VERBS or _node_selectors(plan, step) for step in steps)
+
+
+def adds_partitions(plan: Plan) -> bool:
+    """Whether a step creates partitions, whose brokers only a run shows."""
+    return any(step.verb in ("create-topic", "add-partitions") for step in plan.steps)
+
+
+def created_partitions(plan: Plan, failure_us: int) -> list[tuple[str, int]]:
+    """Return the topic and number of each partition that a step has created by the time of the failure."""
+    counts: Mapping[str, int] = {}
+    for step in plan.scenario.steps:
+        if (operation := step.argument("create-topic")) and step.at is not None and step.at < failure_us:
+            counts = topics_after(operation, counts)
+    return [(topic, index) for topic, count in counts.items() for index in range(count)]
 
 
 def downed_nodes(plan: Plan, failure_us: int) -> set[str] | None:

@@ -7,14 +7,25 @@ role, such as `leader(orders-0)`, which is resolved when the failure fires.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import ceil
 from typing import NamedTuple
 
+from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.argument_text import as_argument
 from fencepost.scenario.language.keys.clients import Client, source_topics
-from fencepost.scenario.language.planning.failure_own_steps import changes_brokers, downed_nodes
+from fencepost.scenario.language.planning.failure_own_steps import (
+    adds_partitions,
+    changes_brokers,
+    created_partitions,
+    downed_nodes,
+)
 from fencepost.scenario.language.planning.plan import Plan
 
+ROUND_US_MAX = 120 * US_PER_SECOND
+
 _KEYS_MAX = 1000
+_SPARSE_GAP_S = 2
+_FIRST_RECORDS_MAX = 100
 
 
 class Target(NamedTuple):
@@ -22,8 +33,6 @@ class Target(NamedTuple):
 
     name: str
     selector: str
-    is_coordinator: bool = False
-    """Whether it stands for the coordinator of a group."""
 
 
 class Zone(NamedTuple):
@@ -59,6 +68,28 @@ def written_partitions(plan: Plan, client: Client) -> list[int]:
     return list(range(min(keys or count, count)))
 
 
+def round_us(plan: Plan) -> int:
+    """Return how long the slowest producer takes to send a record to each of its partitions."""
+    producers = (client for client in running_clients(plan).values() if client.produce)
+    rounds_s = (len(written_partitions(plan, client)) / client.rate for client in producers)
+    return min(ceil(max(rounds_s, default=0)) * US_PER_SECOND, ROUND_US_MAX)
+
+
+def sparse_producers(plan: Plan) -> dict[str, int]:
+    """Return each producer that may send nothing to a broker for long, with the records that reach them all.
+
+    A transactional one cannot change its rate. It has cases that wait for its transactions.
+    """
+    sparse = {}
+    for name, client in plan.stated_clients.items():
+        if client.produce and not (client.joins_later or client.is_transactional):
+            partitions = len(written_partitions(plan, client))
+            leaders = min(partitions, len(first_brokers(plan)))
+            if leaders / (client.rate * (client.instances or 1)) > _SPARSE_GAP_S:
+                sparse[name] = max(2, min(partitions, _FIRST_RECORDS_MAX))
+    return sparse
+
+
 def _copied_keys(plan: Plan, copier: Client) -> list[str] | None:
     """Return the keys that reach a copier, or None if some of its records have none."""
     topics = source_topics(plan.stated_clients.values(), copier)
@@ -84,20 +115,49 @@ def broker_targets(plan: Plan, failure_us: int) -> list[Target]:
     """Return a broker for each set of roles. With no more brokers than roles, return every broker.
 
     With a share group, also return every broker. Each partition that it reads has a share coordinator, which depends
-    on the topic's ID, and which no selector names.
+    on the topic's ID, and which no selector names. The same holds for the partitions that a step adds.
     """
     of_topics = _all_leaders(plan) if changes_brokers(plan) else [*_stated_brokers(plan), *_partition_roles(plan)]
-    by_role = [*of_topics, *_coordinators(plan)]
+    created = (_leader(topic, index) for topic, index in created_partitions(plan, failure_us))
+    by_role = [*of_topics, *created, *_coordinators(plan)]
     if plan.cluster.combined:
         by_role.append(Target("active-controller", "active-controller"))
     downed = downed_nodes(plan, failure_us)
     brokers = [name for name in first_brokers(plan) if name not in (downed or ())] or first_brokers(plan)
+    near_readers = (Target(name, name) for name in _read_followers(plan) if name in brokers)
+    by_role = list(dict.fromkeys((*by_role, *near_readers)))
     has_share_group = any(client.share_group for client in running_clients(plan).values())
-    roles_suffice = len(by_role) < len(brokers) and not has_share_group
+    roles_suffice = len(by_role) < len(brokers) and not (has_share_group or adds_partitions(plan))
     if downed is None or roles_suffice:  # a role is held by a broker that runs
         return by_role or [Target(brokers[0], brokers[0])]
-    has_groups = any(target.is_coordinator for target in by_role)
-    return [Target(name, name, is_coordinator=has_groups) for name in brokers]
+    return [Target(name, name) for name in brokers]
+
+
+def _read_followers(plan: Plan) -> list[str]:
+    """Return the brokers from which a consumer may fetch although they do not lead: those in its `client.rack`."""
+    names = []
+    for client in running_clients(plan).values():
+        rack = client.merged_config.get("client.rack")
+        local = [broker.name for broker in plan.cluster.brokers if rack and broker.rack == rack]
+        for topic in map(plan.scenario.cluster.topics.get, client.read_topics):
+            is_stated = topic is not None and bool(topic.replicas)
+            followers = {name for replicas in topic.replicas for name in replicas[1:]} if topic else ()
+            names += [name for name in local if name in followers][:1] if is_stated else local
+    return names
+
+
+def leaders_written_by(plan: Plan, writer: Client) -> list[Target]:
+    """Return the leader of one partition that gets a client's records. A sticky producer may stay on any."""
+    partitions = written_partitions(plan, writer)
+    return [
+        _leader(writer.writes or "", index) for index in partitions[: None if writer.partitioner == "sticky" else 1]
+    ]
+
+
+def transaction_coordinator(plan: Plan, name: str) -> Target:
+    """Return the coordinator of an instance's transactions."""
+    transactional_id = as_argument(plan.clients[name].transactional_id or name)
+    return Target(f"txn-coordinator-{plan.stated_name(name)}", f"coordinator(txn:{transactional_id})")
 
 
 def _all_leaders(plan: Plan) -> list[Target]:
@@ -148,13 +208,10 @@ def _coordinators(plan: Plan) -> list[Target]:
     targets: dict[tuple[str, str], Target] = {}
     for name, client in running_clients(plan).items():
         if group := client.group or client.share_group or (client.transact and name):
-            target = Target(f"coordinator-{group}", f"coordinator(group:{as_argument(group)})", is_coordinator=True)
+            target = Target(f"coordinator-{group}", f"coordinator(group:{as_argument(group)})")
             targets.setdefault(("group", group), target)
         if client.is_transactional:
-            stated = plan.stated_name(name)
-            selector = f"coordinator(txn:{as_argument(client.transactional_id or name)})"
-            target = Target(f"txn-coordinator-{stated}", selector)
-            targets.setdefault(("txn", stated), target)
+            targets.setdefault(("txn", plan.stated_name(name)), transaction_coordinator(plan, name))
     return list(targets.values())
 
 
@@ -177,6 +234,17 @@ def zones(plan: Plan) -> list[Zone]:
     return found
 
 
+def racks_without_nodes(plan: Plan) -> dict[str, list[str]]:
+    """Return the stated clients of each rack that has no node, which may be misspelled."""
+    racks = plan.cluster.racks
+    of_nodes = {racks.get(name) for name in plan.cluster.node_names}
+    clients: dict[str, dict[str, None]] = {}
+    for name in running_clients(plan):
+        if name in racks and racks[name] not in of_nodes:
+            clients.setdefault(racks[name], {})[plan.stated_name(name)] = None
+    return {rack: list(names) for rack, names in clients.items()}
+
+
 def group_members(plan: Plan) -> dict[str, list[str]]:
     """Return the running instances of each stated client that is a group's member or a copier."""
     members: dict[str, list[str]] = {}
@@ -197,11 +265,12 @@ def member_targets(plan: Plan) -> list[Target]:
     """Return one instance of each member. If some may get no records, the group decides which, so return them all."""
     names: list[str] = []
     for instances in group_members(plan).values():
-        names += instances if _may_be_idle(plan, plan.clients[instances[0]]) else instances[:1]
+        names += instances if may_be_idle(plan, plan.clients[instances[0]]) else instances[:1]
     return [Target(name, name) for name in names]
 
 
-def _may_be_idle(plan: Plan, member: Client) -> bool:
+def may_be_idle(plan: Plan, member: Client) -> bool:
+    """Whether an instance of a member may get no records."""
     if member.group is None:
         return False
     clients = running_clients(plan).values()

@@ -8,6 +8,7 @@ from itertools import islice
 from typing import Any
 
 from fencepost.analysis.outcomes.scope import CheckScope
+from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.faults.instances import Strategy
 from fencepost.lab.operations.models import Operation
@@ -21,6 +22,8 @@ from fencepost.scenario.language.keys.scenario import Client, Scenario
 from fencepost.scenario.language.planning.instances import Expansion
 from fencepost.scenario.language.programs.program import Execution, Program
 from fencepost.scenario.language.programs.secret_values import saved_override
+
+SETTLING_US_MAX = 15 * 60 * US_PER_SECOND
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +91,7 @@ class PlannedStep:
     restart_settings: Mapping[str, RestartSettings] = field(default_factory=dict)
     """What a rolling restart sets, for each client that it may start."""
     loses_clients: bool = False
+    fires_on_timeout: bool = False
 
     @property
     def ends_by_itself(self) -> bool:
@@ -166,6 +170,16 @@ class Plan:
         states_violation = self.expects_violation if original is None else original
         may_need_exact_race = states_violation and not (self.scenario.step_jitter or self.scenario.step_times)
         return not (is_own_seed or may_need_exact_race)
+
+    @property
+    def duration_max_us(self) -> int:
+        """The longest that the load may last. A run has 15 minutes to settle, after the times that it names."""
+        if not self.scenario.is_settled:
+            return self.scenario.duration
+        starts_us = [*(step.at_us or 0 for step in self.steps), *(client.starts for client in self.clients.values())]
+        delays_us = [step.after.plus_us for step in self.steps if step.after]
+        scopes_us = [moment.plus_us + (check.within_us or 0) for check in self.checks for moment in check.moments]
+        return max(starts_us, default=0) + sum(delays_us) + max(scopes_us, default=0) + SETTLING_US_MAX
 
     @property
     def simulator_keys(self) -> list[str]:

@@ -375,7 +375,7 @@ class _Planner:
             if client.has_max_rate and not self.problems:  # its configs must be valid
                 self._try(f"clients/{name}", check_max_rate, client, scenario.cluster, self.spec)
         if scenario.measure is not None:
-            self._try("measure", check_window, scenario.measure, scenario.duration)
+            self._try("measure", check_window, scenario.measure, scenario.steps_until_us)
         if scenario.lesson is not None:  # a learner's answer must not read the files of the machine that grades it
             self.problems += [f"{key}: a lesson cannot name a file" for key in scenario.cluster.file_keys]
         self._check_keys()
@@ -389,7 +389,7 @@ class _Planner:
             for check in scenario.expect
         ]
         if not self.problems:
-            self.problems += never_fired([step for step in steps if step is not None], scenario.duration)
+            self.problems += never_fired([step for step in steps if step is not None], scenario.steps_until_us)
         if self.problems:
             raise ScenarioError(self.problems)
         plan = Plan(

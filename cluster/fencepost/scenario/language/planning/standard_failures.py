@@ -1,6 +1,7 @@
 """Generates the standard failures of a scenario. Each case is an ordinary variant, whose name begins with its kind.
 
-`failure_targets` chooses what fails, and `failure_loads` for how long the clients go on afterwards.
+`failure_targets` chooses what fails, and `failure_windows` the moments that a case waits for. Each case lasts until it
+has settled.
 """
 
 from __future__ import annotations
@@ -14,18 +15,18 @@ from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.wording import listed
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
-from fencepost.lab.quantities import parse_duration_us
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, NO_FAILURE, UNDER, Failures, StandardKind
-from fencepost.scenario.language.keys.scenario import check_schema
+from fencepost.scenario.language.keys.scenario import SETTLED, check_schema
 from fencepost.scenario.language.planning import failure_targets as targets
+from fencepost.scenario.language.planning import failure_windows as windows
 from fencepost.scenario.language.planning.failure_documents import without_failure, without_under
-from fencepost.scenario.language.planning.failure_loads import REACTION_US, Loads
 from fencepost.scenario.language.planning.failure_own_steps import started_clients
-from fencepost.scenario.language.planning.failure_targets import Zone
-from fencepost.scenario.language.planning.plan import Plan, PlannedCheck, PlannedStep, StepTime
+from fencepost.scenario.language.planning.failure_targets import Target, Zone
+from fencepost.scenario.language.planning.failure_windows import Window
+from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
 from fencepost.scenario.language.planning.startup import startup_end_us
 
 SEEDS = 3
@@ -39,7 +40,7 @@ _JITTER_US = 3 * US_PER_SECOND
 """The longest of the usual heartbeat intervals, so that a failure can come at any phase of one."""
 _FIRST_COMMIT_US = 5 * US_PER_SECOND
 _KUBERNETES_SHARE = 0.25
-_QUIET_US = 10 * US_PER_SECOND
+_WINDOW_WAIT_US = 10 * US_PER_SECOND
 _ALL_LINKS = "brokers -> brokers"
 _EVERY_CASE = {"timer-phases": "varied", "overtime": True}
 
@@ -81,20 +82,24 @@ class StandardFailures:
 
 @dataclass(frozen=True)
 class _Failure:
-    """A case before it has a time. `action` is the step `failure`, and the load goes on for `load_us` after it."""
+    """A case before it has a time. `action` is the step `failure`."""
 
     target: str
     action: Step
-    load_us: int
     lasts_us: int = 0
     """When the step ends, if it does so by itself."""
     further_steps: Sequence[Step] = ()
     changes: Document = field(default_factory=dict)
     lags: bool = False
-    note: str = ""
+    notes: Sequence[str] = ()
     copier: str = ""
     """The copier whose output alone lags, on the link `stalled`."""
     stalled: str = _ALL_LINKS
+    window: Window | None = None
+
+    def within(self, window: Window) -> _Failure:
+        """Return the same failure, which waits for a window."""
+        return replace(self, target=f"{self.target}-{window.name}".removeprefix("-"), window=window)
 
 
 def time_text(time_us: int) -> str:
@@ -161,10 +166,11 @@ def _require_tried(under: Mapping[str, Sequence[str]], chosen: Collection[str], 
 class _Generator:
     def __init__(self, plan: Plan, wanted: Failures, document: Document, under: Mapping[str, Sequence[str]]) -> None:
         self._plan, self._wanted, self._document, self._under = plan, wanted, document, under
-        self._loads = Loads(plan)
+        self._round_us, self._sparse = targets.round_us(plan), targets.sparse_producers(plan)
+        configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
         self._clients = targets.running_clients(plan)
         self._jitter_us = plan.scenario.step_jitter if "step-jitter" in document else _JITTER_US
-        self._lag_us = min(LAG_US, self._loads.replica_lag_us // 2)
+        self._lag_us = min(LAG_US, configs.integer("replica.lag.time.max.ms") * 1000 // 2)
         self._at_us = wanted.at or self._settled_us()
         self._brokers = targets.broker_targets(plan, self._at_us)
 
@@ -191,7 +197,7 @@ class _Generator:
     def require_load(self) -> None:
         """Raise ScenarioError if a limit would hold only because the records have all been sent before the failure."""
         producers = {name: client for name, client in self._plan.stated_clients.items() if client.produce}
-        failed_us = self._at_us + self._jitter_us + self._loads.round_us
+        failed_us = self._at_us + self._jitter_us + self._round_us
         finished = [
             name
             for name, client in producers.items()
@@ -205,8 +211,15 @@ class _Generator:
     def obstacle(self, kind: StandardKind) -> str:
         """Return why a kind does not apply, or nothing."""
         victim = KINDS[kind].victim
-        if victim == "zone" and not targets.zones(self._plan):
-            return "no node has a rack"
+        if victim == "zone" and not any(broker.rack for broker in self._plan.cluster.brokers):
+            racks = targets.racks_without_nodes(self._plan)
+            return (
+                f"no broker has a rack, although a client is in {listed(list(racks))}"
+                if racks
+                else "no broker has a rack"
+            )
+        if not self._clients and (victim == "all-clients" or KINDS[kind].verb == "blackhole"):
+            return "the scenario has no client"
         if victim == "deployment" and not targets.deployments(self._plan):
             return "no client is in a group"
         if victim == "member" and not targets.group_members(self._plan):
@@ -218,15 +231,33 @@ class _Generator:
         if kind == NO_FAILURE:
             return [self._without_failure()]
         failures = list(self._failures(kind))
-        if not KINDS[kind].has_lagging_cases:
-            return [self._case(kind, failure) for failure in failures]
+        if KINDS[kind].has_lagging_cases:
+            failures += list(self._lagging(kind, failures))
+        if KINDS[kind].has_aimed_cases:
+            failures += self._aimed(kind)
+        return [self._case(kind, failure) for failure in failures]
+
+    def _aimed(self, kind: StandardKind) -> Iterator[_Failure]:
+        plan, verb = self._plan, KINDS[kind].verb
+        match KINDS[kind].victim:
+            case "broker":
+                for target, window in windows.of_brokers(plan, keeps_leader=verb == "blackhole"):
+                    yield self._failure_of(kind, target).within(window)
+            case "zone":
+                for zone in targets.zones(plan):
+                    yield from map(self._zone_loss(kind, zone).within, windows.of_zone(plan, zone))
+            case "member":
+                for target in targets.member_targets(plan):
+                    own = windows.of_member(plan, target.name, is_crash=verb == "kill")
+                    yield from map(self._failure_of(kind, target).within, own)
+
+    def _lagging(self, kind: StandardKind, failures: Sequence[_Failure]) -> Iterator[_Failure]:
         if self._replicating_producers():
             lagging = (failure for failure in failures if self._hits_brokers(kind, failure))
-            failures += [replace(failure, target=f"{failure.target}-lagging", lags=True) for failure in lagging]
+            yield from (replace(failure, target=f"{failure.target}-lagging", lags=True) for failure in lagging)
         for name, client in self._plan.stated_clients.items():
             if client.is_plain_copier and self._is_replicated(client.to):
-                failures += self._with_lagging_output(kind, name, client)
-        return [self._case(kind, failure) for failure in failures]
+                yield from self._with_lagging_output(kind, name, client)
 
     def _with_lagging_output(self, kind: StandardKind, name: str, copier: Client) -> Iterator[_Failure]:
         """Yield the crashes of the leaders of a copier's output, whose followers lag.
@@ -235,9 +266,8 @@ class _Generator:
         """
         if KINDS[kind].victim == "broker":
             partition = f"{copier.to}-{targets.written_partitions(self._plan, copier)[0]}"
-            load_us = self._loads.of_nodes(is_silent=False, has_controller=self._plan.cluster.combined)
             link, crash = f"leader({partition}) -> followers({partition})", self._step(kind, f"leader({partition})")
-            yield _Failure(f"{name}-lagging", crash, load_us, lags=True, copier=name, stalled=link)
+            yield _Failure(f"{name}-lagging", crash, lags=True, copier=name, stalled=link)
         elif KINDS[kind].victim == "zone":
             for failure in self._failures(kind):
                 racks = self._plan.cluster.racks
@@ -262,38 +292,35 @@ class _Generator:
         return KINDS[kind].victim != "zone" or failure.target in racks
 
     def _step(self, kind: StandardKind, selector: str | list[str]) -> Step:
-        return {KINDS[kind].verb: selector, **kind_options(kind, self._wanted.numbers_us(kind))}
+        argument = KINDS[kind].argument.format(selector) or selector
+        return {KINDS[kind].verb: argument, **kind_options(kind, self._wanted.numbers_us(kind))}
+
+    def _failure_of(self, kind: StandardKind, target: Target) -> _Failure:
+        return _Failure(target.name, self._step(kind, target.selector), self._wanted.numbers_us(kind).get("for", 0))
 
     def _failures(self, kind: StandardKind) -> Iterator[_Failure]:
-        plan, loads, numbers_us = self._plan, self._loads, self._wanted.numbers_us(kind)
-        is_silent, lasts_us = KINDS[kind].verb == "isolate", numbers_us.get("for", 0)
+        plan, numbers_us = self._plan, self._wanted.numbers_us(kind)
         match KINDS[kind].victim:
             case "broker":
-                for target in self._brokers:
-                    load_us = loads.of_nodes(is_silent=is_silent, has_controller=plan.cluster.combined)
-                    if is_silent and target.is_coordinator:
-                        load_us = max(load_us, loads.of_silent_coordinator())
-                    load_us = lasts_us + REACTION_US if lasts_us else load_us
-                    yield _Failure(target.name, self._step(kind, target.selector), load_us, lasts_us)
+                yield from (self._failure_of(kind, target) for target in self._brokers)
             case "controller":
-                load_us = loads.of_nodes(is_silent=is_silent, has_controller=True)
-                yield _Failure("", self._step(kind, "active-controller"), load_us)
+                yield self._failure_of(kind, Target("", "active-controller"))
+            case "all-clients":
+                yield self._failure_of(kind, Target("", "clients"))
             case "zone":
-                yield from (self._zone_loss(kind, zone, is_silent=is_silent) for zone in targets.zones(plan))
-            case "all-brokers":  # the run waits for the end of a roll, which takes at least this long
+                yield from (self._zone_loss(kind, zone) for zone in targets.zones(plan))
+            case "all-brokers":
                 brokers = targets.first_brokers(plan)
                 selector = "brokers" if len(brokers) == len(plan.cluster.brokers) else brokers
-                lasts_us = lasts_us or (numbers_us.get("down", 0) + US_PER_SECOND) * len(brokers)
-                yield _Failure("", self._step(kind, selector), lasts_us, lasts_us)
+                roll_us = (numbers_us.get("down", 0) + US_PER_SECOND) * len(brokers)
+                yield _Failure("", self._step(kind, selector), numbers_us.get("for", roll_us))
             case "member":
-                load_us = lasts_us + (loads.of_members() if KINDS[kind].verb == "kill" else REACTION_US)
-                for target in targets.member_targets(plan):
-                    yield _Failure(target.name, self._step(kind, target.selector), load_us, lasts_us)
+                yield from (self._failure_of(kind, target) for target in targets.member_targets(plan))
             case "deployment":
                 yield from (self._deployment(kind, name, count) for name, count in targets.deployments(plan).items())
 
-    def _zone_loss(self, kind: StandardKind, zone: Zone, *, is_silent: bool) -> _Failure:
-        action = self._step(kind, [*zone.nodes, *zone.clients])
+    def _zone_loss(self, kind: StandardKind, zone: Zone) -> _Failure:
+        action, is_silent = self._step(kind, [*zone.nodes, *zone.clients]), KINDS[kind].verb == "isolate"
         further = []
         if zone.clients and is_silent:  # they are cut off by then, so nobody sees their connections close
             further = [{"id": "lost-clients", "after": FAILURE_STEP, "kill": list(zone.clients), "lost": True}]
@@ -305,17 +332,16 @@ class _Generator:
             kept = "one" if len(zone.survivors) == 1 else "one of each"
             note = f"Zone {zone.name} holds every instance of {owners}, so {kept} keeps working from outside it."
             action["note"] = note
-        load_us = self._loads.of_nodes(is_silent=is_silent, has_controller=True)
-        if zone.clients:
-            load_us = max(load_us, self._loads.of_members())
-        return _Failure(zone.name, action, load_us, further_steps=further, note=note)
+        strays = targets.racks_without_nodes(self._plan).items()
+        notes = [note, *(f"Rack {rack} of {listed(names)} has no node." for rack, names in strays)]
+        return _Failure(zone.name, action, further_steps=further, notes=notes)
 
     def _deployment(self, kind: StandardKind, name: str, count: int) -> _Failure:
         at_once = ceil(count * _KUBERNETES_SHARE) + int(count * _KUBERNETES_SHARE)
         lasts_us, action = ceil(count / at_once) * self._wanted.numbers_us(kind)["up"], self._step(kind, name)
         client = self._plan.stated_clients[name]
         changes = {} if client.instances else {"clients": {name: {"instances": 1}}}
-        return _Failure(name, action, lasts_us + self._loads.of_shutdown(client), lasts_us, changes=changes)
+        return _Failure(name, action, lasts_us, changes=changes)
 
     def _case(self, kind: StandardKind, failure: _Failure) -> FailureCase:
         at_us = max(self._at_us, self._lag_us + US_PER_SECOND) if failure.lags else self._at_us
@@ -325,28 +351,46 @@ class _Generator:
         if failure.lags:  # the crash follows this step, so that a seed moves both
             steps[0] = {"id": FAILURE_STEP, "after": f"followers-lag + {time_text(self._lag_us)}", **failure.action}
             steps[:0] = self._lag_steps(failure, at_us)
-        sparse = self._loads.sparse_producers()
+        if failure.window is not None:
+            steps[:1] = self._window_steps(failure.action, failure.window, at_us)
+        sparse = {} if failure.window else self._sparse
         steps += (_first_records(name, records, steps[0]["id"]) for name, records in sparse.items())
-        end_us = at_us + max(failure.load_us, failure.lasts_us + self._loads.round_us)
-        own_ends_us = (_end_us(step, self._plan, at_us, failure.lasts_us) for step in self._plan.steps)
-        windows_us = (_window_end_us(check, self._plan, at_us, failure.lasts_us) for check in self._checks_under(kind))
-        stated_us = parse_duration_us(self._document.get("duration", "0s"))
-        patch = {
-            "duration": time_text(max(end_us, stated_us, *own_ends_us, *windows_us)),
-            "steps": {step["id"]: step for step in steps},
-            **failure.changes,
-        }
+        patch = {"duration": SETTLED, "steps": {step["id"]: step for step in (*steps, *self._least_duration())}}
+        patch |= failure.changes
         patch |= self._unless_stated({"step-jitter": time_text(_JITTER_US), **_EVERY_CASE})
         name = f"{kind}-{failure.target}".removesuffix("-")
         checks = [check for check in self._checks_under(kind) if _judges_records(check) or not failure.lags]
         if not failure.lags:
-            self._require_windows(checks, name, at_us, at_us + self._jitter_us + failure.lasts_us)
+            self._require_scopes(checks, name, at_us, at_us + self._jitter_us + failure.lasts_us)
         patch |= self._with_only(checks)
-        notes = [failure.note]
+        notes = list(failure.notes)
+        if failure.window is not None and (slow := failure.window.slow_member):
+            owner = self._plan.stated_name(slow)
+            notes.append(f"So that an automatic commit falls into its work, {owner} is slow before an -at-work crash.")
         if sparse:
             notes.append(f"So that no failure falls between two records, {listed(list(sparse))} sent some as it began.")
         is_spare = failure.lags and not self._has_weak_acks(failure)
         return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare)
+
+    def _window_steps(self, action: Step, window: Window, at_us: int) -> list[Step]:
+        """Return the steps of a failure that waits for a window. An idle target has none, and fails all the same."""
+        timeout = time_text(_WINDOW_WAIT_US + 2 * (self._round_us + window.slow_work_us))
+        trigger = {"when": window.condition, "timeout": timeout, "on-timeout": "fire"}
+        if not window.slow_member:
+            ready = {"id": "clients-ready", "at": time_text(at_us), "note": "The failure waits for its moment."}
+            return [ready, {"id": FAILURE_STEP, "after": "clients-ready", **trigger, **action}]
+        slow = {"client": window.slow_member, "work": time_text(window.slow_work_us)}
+        usual = slow | {"work": time_text(self._plan.clients[window.slow_member].work)}
+        return [
+            {"id": "slow-work", "at": time_text(at_us), "reconfigure": slow},
+            {"id": FAILURE_STEP, "after": "slow-work", **trigger, **action},
+            {"id": "usual-work", "after": FAILURE_STEP, "reconfigure": usual},
+        ]
+
+    def _least_duration(self) -> list[Step]:
+        """A stated duration is the least that a case has, and a run settles only after its last step."""
+        stated = self._document.get("duration", SETTLED)
+        return [] if stated == SETTLED else [{"id": "stated-duration", "at": stated, "note": "The run may settle now."}]
 
     def _without_failure(self) -> FailureCase:
         """Return the case that has only the scenario's own steps. It omits what refers to the failure."""
@@ -358,15 +402,9 @@ class _Generator:
             raise ScenarioError([f"expect/{name}/under: {problem}" for name in dependent])
         checks = [check for check in self._checks_under(NO_FAILURE) if check.id in kept_ids]
         omitted = [step["id"] for step in stated.get("steps", []) if step not in kept["steps"]]
-        own_ends_us = (_end_us(step, self._plan, 0, 0) for step in self._plan.steps if step.id not in omitted)
-        windows_us = (_window_end_us(check, self._plan, 0, 0) for check in checks)
-        end_us = self._at_us + max(_QUIET_US, self._loads.round_us, self._loads.of_percentiles(checks))
-        stated_us = parse_duration_us(self._document.get("duration", "0s"))
-        patch = {"duration": time_text(max(end_us, stated_us, *own_ends_us, *windows_us))}
-        patch_of_steps = {"steps": dict.fromkeys(omitted)} if omitted else {}
-        return FailureCase(
-            NO_FAILURE, NO_FAILURE, patch | patch_of_steps | self._unless_stated(_EVERY_CASE) | self._with_only(checks)
-        )
+        steps = dict.fromkeys(omitted) | {step["id"]: step for step in self._least_duration()}
+        patch = {"duration": SETTLED, **({"steps": steps} if steps else {}), **self._unless_stated(_EVERY_CASE)}
+        return FailureCase(NO_FAILURE, NO_FAILURE, patch | self._with_only(checks))
 
     def _unless_stated(self, defaults: Document) -> Document:
         return {key: value for key, value in defaults.items() if key not in self._document}
@@ -395,7 +433,7 @@ class _Generator:
         del lag["at"]
         return [input_waits, lag | {"after": f"input-waits + {time_text(self._lag_us)}"}]
 
-    def _require_windows(self, checks: Sequence[PlannedCheck], case: str, first_us: int, last_us: int) -> None:
+    def _require_scopes(self, checks: Sequence[PlannedCheck], case: str, first_us: int, last_us: int) -> None:
         """A check that ends before a failure, or begins after it, would pass without having seen it."""
         problems = []
         for check in checks:
@@ -419,33 +457,3 @@ def _first_records(producer: str, records: int, after: str) -> Step:
 def _judges_records(check: PlannedCheck) -> bool:
     """Whether a check is about what became of records, and not about how long anything took."""
     return check.statement in INVARIANTS or (check.expression is not None and check.expression.at_end_only)
-
-
-def _end_us(step: PlannedStep, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
-    """Return until when the load must last for one of the scenario's own steps."""
-    if step.id == FAILURE_STEP:
-        return 0
-    repeats_us = 0 if step.every is None else step.every.period_us * (step.every.count or 1)
-    awaits_us = 0 if step.when is None else step.timeout_us
-    end = StepTime(step.id, is_end=True, plus_us=repeats_us + awaits_us + REACTION_US)
-    return _time_us(end, plan, failure_us, failure_lasts_us)
-
-
-def _window_end_us(check: PlannedCheck, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
-    """Return until when the load must last for a check's window. Overtime awaits an `eventually` about a state."""
-    end = check.of if check.between is None else check.between[1]
-    depends_on_waits = check.expression is not None and bool(check.expression.sensitivities)
-    if end is None or (check.kind == "eventually" and not depends_on_waits):
-        return 0
-    return _time_us(end, plan, failure_us, failure_lasts_us) + (check.within_us or 0) + US_PER_SECOND
-
-
-def _time_us(moment: StepTime, plan: Plan, failure_us: int, failure_lasts_us: int) -> int:
-    """Return the earliest time of a moment, given when the failure begins and how long it lasts."""
-    if not moment.step:
-        return moment.plus_us
-    if moment.step == FAILURE_STEP:
-        return failure_us + (failure_lasts_us if moment.is_end else 0) + moment.plus_us
-    step = next(step for step in plan.steps if step.id == moment.step)
-    fired_us = step.at_us or 0 if step.after is None else _time_us(step.after, plan, failure_us, failure_lasts_us)
-    return fired_us + (step.lasts_us or 0 if moment.is_end else 0) + moment.plus_us

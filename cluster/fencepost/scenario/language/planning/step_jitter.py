@@ -101,7 +101,12 @@ def exact_times_patch(plan: Plan, seed: int) -> Document:
     for step, every in _counted_repetitions(plan).items():
         keys = {"period": f"{every.period_us}us", "jitter": f"{every.jitter_us}us", "count": every.count}
         steps.setdefault(step, {})["every"] = keys
-    return {**undrawn, "duration": f"{moved.scenario.duration}us", "steps": steps}
+    return {**undrawn, **duration_patch(plan, moved.scenario.duration), "steps": steps}
+
+
+def duration_patch(plan: Plan, duration_us: int) -> Document:
+    """Return the patch that gives a run whose steps have moved another duration, unless it lasts until it settles."""
+    return {} if plan.scenario.is_settled else {"duration": f"{duration_us}us"}
 
 
 def jitter_warnings(plan: Plan) -> Iterator[str]:
@@ -144,7 +149,7 @@ def _own_time_us(step: PlannedStep) -> int | None:
 
 def _counted_repetitions(plan: Plan) -> dict[str, Repetition]:
     """Limit each repeating step to the firings that fit the written duration, if their number is known ahead."""
-    if any(step.prolongs_run for step in plan.steps):
+    if plan.scenario.is_settled or any(step.prolongs_run for step in plan.steps):
         return {}
     by_id = {step.id: step for step in plan.steps}
     return {

@@ -77,6 +77,7 @@ class StepPlanner:
             strategy=self._strategy(step),
             restart_settings=self._restart_settings(step),
             loses_clients=step.lost,
+            fires_on_timeout=step.on_timeout == "fire",
         )
 
     def reads_alone(self, name: str) -> bool:

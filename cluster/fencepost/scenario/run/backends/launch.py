@@ -236,7 +236,7 @@ def _import_simulated_code(plan: Plan) -> None:
 def _simulate(
     main: Callable[[Simulation], Awaitable[_Value]], plan: Plan, seed: int, *, is_hashing: bool
 ) -> SimulationResult[_Value]:
-    faults_s_max = (plan.scenario.duration + plan.scenario.step_jitter) / US_PER_SECOND + SIMULATED_S_MAX
+    faults_s_max = (plan.duration_max_us + plan.scenario.step_jitter) / US_PER_SECOND + SIMULATED_S_MAX
     with collection_postponed():
         return run_simulation(
             main,

@@ -250,6 +250,38 @@ def _first_in_scope(skips: Iterable[Skip], check: PlannedCheck, moments: StepTim
     return next((skip for skip in in_scope if skip.appended_us <= moments.limits_until_us), None)
 
 
+def endless_wait(found: Found) -> Doubt | None:
+    """A wait without a bound exceeds every limit on it, although the run ended its load at some point."""
+    condition, end = found.condition, found.run.end
+    if condition is None or end is None or end.settlement is None or len(condition.sensitivities) != 1:
+        return None
+    (side,) = condition.sensitivities
+    if side.term.measure not in ("outage", "delay", "latency", "lag"):
+        return None
+    if wait := _first_that_could_break(found, end.settlement.endless):
+        return Doubt(f"{wait.no_end}, so {shown(side.text)} has no end", "violated", is_endless=True)
+    return None
+
+
+def unsettled_wait(found: Found) -> Doubt | None:
+    """The run reached its limit before it had shown whether a wait ends."""
+    end = found.run.end
+    if end is None or end.settlement is None or not found.holds:
+        return None
+    if wait := _first_that_could_break(found, end.settlement.still_open):
+        return Doubt(f"{wait.clause} after 15 minutes, and the run had not settled. State a longer `duration`")
+    if wait := _first_that_could_break(found, end.settlement.endless):
+        return Doubt(f"{wait.no_end}, and a longer run could change this")
+    return None
+
+
+def _first_that_could_break(found: Found, waits: Sequence[UnfinishedWait]) -> UnfinishedWait | None:
+    if found.check is None or not waits:
+        return None
+    longer = replace(found.run.longer, waits=waits)
+    return next(longer.that_could_change(found.check, found.evaluator.moments, found.watch, holds=True), None)
+
+
 def running_timer(found: Found) -> Doubt | None:
     """Clients had not recovered, but each was still waiting for a throttle, or for a session to expire."""
     if found.result.statement != CLIENTS_RECOVER or found.result.outcome != "violated":
@@ -323,7 +355,7 @@ def unfinished_wait(found: Found) -> Doubt | None:
     is_limit = len(condition.sensitivities) == 1 and (term.measure in ("outage", "delay") or is_stuck_group)
     spans_overtime = wait.period.began_us <= (end.outages.overtime_us or 0)
     if is_limit and spans_overtime and not wait.is_backlog:
-        return Doubt(f"{wait.clause} after the timeouts had passed", "violated")
+        return Doubt(f"{wait.clause} after the timeouts had passed", "violated", is_endless=end.settlement is not None)
     return _unfinished(found, wait)
 
 
@@ -429,6 +461,8 @@ DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     given_up_send,
     dropped_record,
     skipped_record,
+    endless_wait,
+    unsettled_wait,
     running_timer,
     uncertain_outage,
     skipped_time,

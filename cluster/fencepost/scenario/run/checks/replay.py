@@ -34,7 +34,7 @@ class Reevaluation:
     def feed(self, evaluation: Evaluation, trace: Sequence[Traced], gaps: Sequence[TraceGap] = ()) -> None:
         """Pass a sorted trace to a new evaluation of the plan, with the names and checks that steps have added."""
         live = self._live
-        evaluation.optional_steps = live.optional_steps
+        evaluation.optional_steps, evaluation.end.settlement = live.optional_steps, live.end.settlement
         actions: list[_Action] = [
             (at_us, partial(evaluation.bindings.update, names)) for at_us, names in self._bindings
         ]

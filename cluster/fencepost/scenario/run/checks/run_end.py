@@ -40,6 +40,15 @@ class Snapshot:
         return "; ".join(f"{term.text} was {self.values[term.text]}" for term in check.expression.terms)
 
 
+@dataclass(frozen=True, slots=True)
+class Settlement:
+    """The waits with which a run with `duration: settled` ended its load."""
+
+    endless: Sequence[UnfinishedWait] = ()
+    still_open: Sequence[UnfinishedWait] = ()
+    """What waited when the run reached its limit without having settled."""
+
+
 @dataclass(slots=True)
 class RunEnd:
     """Pass it the events of `subscribe`. A running cluster has none of them."""
@@ -60,6 +69,7 @@ class RunEnd:
     """Whether something still waited after the faults had stayed for the longest timeout."""
     has_cut_fault_short: bool = False
     """Whether the final healing ended a single fault before its `for` did."""
+    settlement: Settlement | None = None
 
     def subscribe(self) -> None:
         """Follow the observer's events from now on."""

@@ -23,7 +23,7 @@ _ROLES = frozenset(
 _COUNTS = frozenset({*COUNTERS, *TOTALS})
 """These leave out the records that are sent after the duration."""
 
-_OF_RECORDS_IN_FLIGHT = frozenset({"uncommitted", "txn-state"})
+_OF_RECORDS_IN_FLIGHT = frozenset({"uncommitted", "txn-state", "txn-partitions", "unanswered", "commit-lag"})
 
 
 def is_watched_without_load(watch: Watch, scope: Scope) -> bool:

@@ -413,7 +413,8 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         fault_id = fault_id or step.id
         if step.when is not None and step.when.is_sampled:
             await self._target.settle()  # the condition may depend on an earlier step's events
-        if step.when is not None and not await self._observer.until(step.when, step.timeout_us):
+        is_due = step.when is None or await self._observer.until(step.when, step.timeout_us)
+        if not (is_due or step.fires_on_timeout):
             self._target.emit(LAB, StepEnded(fault_id, TIMED_OUT))
             return None
         if step.action is None:

@@ -14,6 +14,7 @@ import asyncio
 from collections.abc import Collection, Iterable, Sequence
 
 from fencepost.analysis.cluster.steps import StepExecution
+from fencepost.analysis.outages.outage import CLIENT_KINDS
 from fencepost.analysis.outages.queries.unfinished import (
     UnfinishedWait,
     awaits_arrival,
@@ -45,7 +46,7 @@ REAL_WAITS_S_MAX = 5.0
 _POLL_S = 0.5
 _NEXT_RECORD_S_MAX = 300.0
 _SILENT_BROKER_TIMEOUTS = ("socket.timeout.ms", "api.version.request.timeout.ms")
-_REACTION_S = 10
+REACTION_S = 10
 """The time that a run leaves after a timeout, for the election, rebalance or retry that follows it."""
 
 
@@ -127,7 +128,7 @@ class OvertimePhase:
             await self._evaluation.observer.until_true(
                 lambda: all(fault.ended_us is not None for fault in faults),
                 [StepEnded.kind],
-                round((FAULTS_S_MAX + _REACTION_S) * US_PER_SECOND),
+                round((FAULTS_S_MAX + REACTION_S) * US_PER_SECOND),
             )
 
     def _timed_faults(self) -> list[StepExecution]:
@@ -167,6 +168,8 @@ class OvertimePhase:
         """Wait until `until_us` at the latest. Return whether something outlasted the timeouts."""
         outages, timers, began_us = self._evaluation.outages, self._evaluation.timers, self._target.now_us()
         limit_s, timeout_s, restarted_us = (until_us - began_us) / US_PER_SECOND, 0.0, began_us
+        settlement = self._evaluation.end.settlement
+        endless = {(wait.kind, wait.name) for wait in settlement.endless if not wait.is_backlog} if settlement else ()
         timers.begin()
         while True:
             await asyncio.sleep(_POLL_S)
@@ -179,13 +182,16 @@ class OvertimePhase:
             awaits_cluster = checks.awaiting_failure_detection() or checks.awaiting_deadline()
             if not (waits or checked_s or awaits_record or awaits_cluster):
                 return bool(of_applications)
-            timeout_s = max(timeout_s, _timeout_s(self._plan, waits, outages.faulted_clients))
+            timeout_s = max(timeout_s, timeout_of_waits_s(self._plan, waits, outages.faulted_clients))
             restarted_us = max(restarted_us, self._last_step_us(waits))
             throttled_until_us = timers.throttled_until_us(name for wait in waits for name in wait.aliases)
             due_us = max(restarted_us + timeout_s * US_PER_SECOND, throttled_until_us)
-            has_outlasted = now_us >= due_us + _REACTION_S * US_PER_SECOND
+            has_outlasted = now_us >= due_us + REACTION_S * US_PER_SECOND
             elapsed_s = (now_us - began_us) / US_PER_SECOND
             can_reach_checked = any(elapsed_s <= length_s < limit_s for length_s in checked_s)
+            of_clients = [(wait.kind, wait.name) for wait in waits if wait.kind in CLIENT_KINDS]
+            if of_clients and all(client in endless for client in of_clients):  # they have had their timeouts
+                return True
             if elapsed_s >= limit_s or (has_outlasted and not can_reach_checked):
                 return has_outlasted and bool(of_applications or checked_s)
 
@@ -204,7 +210,7 @@ class OvertimePhase:
         return wait.kind == "group" and bool(members) and all(name in self._retired for name in members)
 
 
-def _timeout_s(plan: Plan, waits: Sequence[UnfinishedWait], stopped: Collection[str]) -> float:
+def timeout_of_waits_s(plan: Plan, waits: Sequence[UnfinishedWait], stopped: Collection[str]) -> float:
     """Return the longest timeout that can end some waits. Anything can wait for another client's transaction."""
     names = {name for wait in waits for name in (wait.name, *wait.aliases)}
     clients = {name: client for name, client in plan.clients.items() if name in names or client.is_transactional}

@@ -63,6 +63,7 @@ from fencepost.scenario.run.phases.read_back import RECOVERY_US_MAX, ReadBack
 from fencepost.scenario.run.phases.rolling_restarts import rejoin_warnings
 from fencepost.scenario.run.phases.running_groups import form_running_groups
 from fencepost.scenario.run.phases.schedule import Schedule
+from fencepost.scenario.run.phases.settling import Settling
 from fencepost.scenario.run.phases.stalls import Stall, intended_cause
 from fencepost.scenario.run.survival.observation import Observation, observe
 from fencepost.scenario.run.survival.repeats import worst_of_seeds
@@ -138,7 +139,7 @@ async def run_plan(
 async def record_plan(plan: Plan, target: Target, seed: int) -> Sequence[Traced]:
     """Like `run_plan`, but return only the trace."""
     has_conditions = plan.script is not None or any(step.when is not None for step in plan.steps)
-    may_read_details = has_conditions or may_have_overtime(plan)
+    may_read_details = has_conditions or may_have_overtime(plan) or plan.scenario.is_settled
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, "", keeps_details=may_read_details)
@@ -414,9 +415,9 @@ class _Runner:
                 measures_waits=self.measures_waits,
             )
             prolong = overtime.let_faults_end if plan.programs and plan.scenario.overtime is not False else None
-            play = (
-                plan.script or Schedule(plan.steps, self._seed, overtime if self.has_overtime else None, prolong).play
-            )
+            settling = Settling(plan, self._target, self._evaluation, workloads) if plan.scenario.is_settled else None
+            schedule = Schedule(plan.steps, self._seed, overtime if self.has_overtime else None, prolong, settling)
+            play = plan.script or schedule.play
             # A script may read the view at any time, and a condition on a real program reads its current state.
             may_batch = self._target.kind == "sim" and self._plan.script is None
             with self._observer.batching() if may_batch else nullcontext():
@@ -506,7 +507,7 @@ class _Runner:
         return OfferedLoad(
             origin_us,
             from_us=window.from_,
-            until_us=min(window.until or scenario.duration, self._load_us()),
+            until_us=min(window.until or scenario.steps_until_us, self._load_us()),
             first_fault_us=None if fault_us is None else fault_us - origin_us,
             rates={name: self._workloads.fixed_rate(name) for name in writers},
             counts={name: client.count for name, client in writers.items() if client.count},
@@ -525,6 +526,7 @@ class _Runner:
 
     def _evaluate_again(self, evidence: Evidence, checks: Sequence[PlannedCheck]) -> RunResult:
         evaluation = self._new_evaluation(checks, sees_inside=self._evaluation.sees_inside)
+        evaluation.end.settlement = self._evaluation.end.settlement
         feed_trace(evaluation, self._observer.trace, self._observer.phases)
         return evaluation.result(evaluation.found(replace(evidence, unread_outcomes={})))
 

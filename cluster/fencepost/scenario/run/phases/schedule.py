@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from random import Random
 
 from fencepost.scenario.language.planning.plan import HealAction, PlannedStep, Repetition, StepTime
 from fencepost.scenario.run.phases.lab import Lab
 from fencepost.scenario.run.phases.overtime import OvertimePhase
+from fencepost.scenario.run.phases.settling import Settling
 from fencepost.server.node.waiting.shared_future import result_of
 
 
 class Schedule:
     """Runs the steps of a plan through a `Lab`. During `overtime`, only the steps that have begun go on.
 
-    `prolong` is awaited at the end of a run that has no overtime.
+    `prolong` is awaited at the end of a run that has no overtime. With `settling`, that decides the duration.
     """
 
     def __init__(
@@ -24,7 +25,9 @@ class Schedule:
         seed: int,
         overtime: OvertimePhase | None = None,
         prolong: Callable[[], Awaitable[None]] | None = None,
+        settling: Settling | None = None,
     ) -> None:
+        self._settling = settling
         self._prolong = prolong
         self._overtime = overtime
         self._steps = steps
@@ -57,7 +60,11 @@ class Schedule:
         end.result()
 
     async def _until_end(self, lab: Lab, tasks: Sequence[asyncio.Task[None]]) -> None:
-        await lab.pass_us(lab.duration_us - lab.now_us())
+        if self._settling is None:
+            await lab.pass_us(lab.duration_us - lab.now_us())
+        else:
+            by_id = {step.id: (step, task) for step, task in zip(self._steps, tasks, strict=True)}
+            await self._settling.play(lambda: all(self._is_over(lab, by_id, step) for step in by_id))
         while rolling := [step for step in self._steps if step.prolongs_run and lab.active(step.id)]:
             await result_of(self._ended[rolling[0].id])
             await lab.sleep("1s")  # a roll that follows this one begins meanwhile
@@ -71,6 +78,20 @@ class Schedule:
             await self._overtime.play()
         elif self._prolong is not None:
             await self._prolong()
+
+    def _is_over(self, lab: Lab, by_id: Mapping[str, tuple[PlannedStep, asyncio.Task[None]]], step_id: str) -> bool:
+        """Whether a step has nothing left to do, never comes, or has begun to repeat for as long as the run lasts."""
+        step, task = by_id[step_id]
+        if step.verb == "rolling-restart" and step.every is None and lab.active(step.id):
+            return False
+        if task.done():
+            return True
+        if step.every is not None and step.every.count is None and self._fired[step.id].done():
+            return True
+        if step.after is None:
+            return False
+        is_released = (self._ended if step.after.is_end else self._fired)[step.after.step].done()
+        return not is_released and self._is_over(lab, by_id, step.after.step)
 
     async def _run(self, lab: Lab, step: PlannedStep) -> None:
         await self._trigger(lab, step)

@@ -1,0 +1,82 @@
+"""Whether a client's backlog is gone, steady, shrinking or growing, from samples that are taken while the load goes on.
+
+A client that is not late may still be falling behind slowly. So a reader has caught up only if each of its busy members
+has also run out of records, at least for a moment.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from itertools import pairwise
+from statistics import fmean
+from typing import Literal, NamedTuple
+
+from fencepost.analysis.outages.tracking.reader import Reader
+from fencepost.base.units import US_PER_SECOND
+
+Trend = Literal["unknown", "steady", "growing", "stuck"]
+
+WINDOW_US = 20 * US_PER_SECOND
+_WINDOWS = 3
+_SAME_AGE_US = 100_000
+_SAME_COUNT = 2
+_BUSY_SHARE = 0.5
+
+
+class Sample(NamedTuple):
+    """A client's waiting records, the age of the oldest, and how many it has finished in all."""
+
+    time_us: int
+    count: int
+    age_us: int
+    finished: int
+
+
+class BacklogHistory:
+    """The samples of one client since it fell behind."""
+
+    def __init__(self) -> None:
+        self.samples: list[Sample] = []
+
+    def trend(self) -> Trend:
+        """Compare the means of the last three windows. The trend of a backlog that shrinks is still unknown."""
+        windows = self._windows()
+        if not all(windows):
+            return "unknown"
+        ages_us = [fmean(sample.age_us for sample in window) for window in windows]
+        counts = [fmean(sample.count for sample in window) for window in windows]
+        is_aging = all(later > earlier + _SAME_AGE_US for earlier, later in pairwise(ages_us))
+        is_shrinking = counts[-1] < counts[0] - _SAME_COUNT
+        is_growing = counts[-1] > counts[0] + _SAME_COUNT and counts == sorted(counts)
+        is_oldest_stuck = windows[-1][-1].age_us - windows[0][0].age_us >= (_WINDOWS - 0.1) * WINDOW_US
+        if is_oldest_stuck and not (is_shrinking or self.rates()[0]):
+            return "stuck"
+        if (is_aging and is_growing) or (is_oldest_stuck and not is_shrinking):
+            return "growing"
+        return "unknown" if is_aging or is_growing or is_shrinking else "steady"
+
+    def rates(self) -> tuple[float, float]:
+        """Return how many records per second were finished in the last windows, and how many arrived."""
+        first, last = self._windows()[0][0], self.samples[-1]
+        length_s = (last.time_us - first.time_us) / US_PER_SECOND
+        finished = last.finished - first.finished
+        return finished / length_s, (finished + last.count - first.count) / length_s
+
+    def _windows(self) -> list[list[Sample]]:
+        edges_us = [self.samples[-1].time_us + 1 - number * WINDOW_US for number in range(_WINDOWS, -1, -1)]
+        if self.samples[0].time_us > edges_us[0]:
+            return [[]]
+        edges = [bisect_left(self.samples, (edge_us,)) for edge_us in edges_us]
+        return [self.samples[first:end] for first, end in pairwise(edges)]
+
+
+def is_saturated(reader: Reader, member: str, work_us: int, now_us: int, span_us: int = WINDOW_US * _WINDOWS) -> bool:
+    """Whether a member was at work for most of a recent time, and its next record was always ready for it."""
+    if not work_us or member not in reader.progress:
+        return False
+    progress = reader.progress[member]
+    first = max(1, bisect_left(progress.times_us, now_us - span_us))
+    recent = range(first, len(progress.times_us))
+    has_idled = any(progress.ready_us[index] >= progress.times_us[index - 1] for index in recent)
+    observed_us = min(span_us, now_us - progress.times_us[0])
+    return len(recent) * work_us >= _BUSY_SHARE * observed_us and not has_idled

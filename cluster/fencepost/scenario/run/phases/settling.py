@@ -1,0 +1,294 @@
+"""Decides when a run with `duration: settled` ends its load.
+
+Once the steps are over, the load goes on until all of this has held for a few seconds:
+
+- The cluster has noticed its failed nodes, and every group is stable with the members that run.
+- Each member that lost its coordinator has committed again, and each producer has met the failure in each partition.
+- The checks' scopes are covered.
+- Every backlog is gone or steady, or else has no bound.
+
+What the first two wait for may never happen, as without a quorum, so each gives up when its timeouts have passed. A
+backlog has no bound if it still grows after its timeouts. No timeout can help a member that is always at work.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+
+from fencepost.analysis.cluster import unnoticed
+from fencepost.analysis.outages.periods import Period
+from fencepost.analysis.outages.queries.growing_lags import growing_lags
+from fencepost.analysis.outages.queries.trends import BacklogHistory, Sample, is_saturated
+from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, waiting_now
+from fencepost.analysis.outages.tracking.producers import ProducerWaits
+from fencepost.analysis.outages.tracking.reader import Reader
+from fencepost.analysis.wording import listed
+from fencepost.base.config.configs import Configs
+from fencepost.base.plain_text import shown
+from fencepost.base.units import US_PER_SECOND
+from fencepost.lab import Target
+from fencepost.lab.argument_text import as_argument
+from fencepost.lab.selectors import coordinator
+from fencepost.scenario.language.conditions.expressions import Term
+from fencepost.scenario.language.conditions.metric_arguments import parse_quantile
+from fencepost.scenario.language.planning.failure_targets import ROUND_US_MAX, written_partitions
+from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
+from fencepost.scenario.run.checks.evaluation import Evaluation
+from fencepost.scenario.run.checks.run_end import Settlement
+from fencepost.scenario.run.checks.watches import scope_of
+from fencepost.scenario.run.phases.overtime import REACTION_S, longest_timeout_s, timeout_of_waits_s
+from fencepost.scenario.workloads.clients import Workloads
+
+_POLL_S = 0.5
+_CALM_US = 3 * US_PER_SECOND
+"""The longest of the usual heartbeat intervals, after which a member knows of a rebalance."""
+_REACTION_US = REACTION_S * US_PER_SECOND
+_RECORDS_PER_SPAN = 5
+_STABLE_STATES = ("Stable", "Empty", "Dead")
+
+_Client = ProducerWaits | Reader
+
+
+class Settling:
+    """Follows one run. `play` returns when its load may end."""
+
+    def __init__(self, plan: Plan, target: Target, evaluation: Evaluation, workloads: Workloads) -> None:
+        self._plan, self._target, self._evaluation, self._workloads = plan, target, evaluation, workloads
+        self._outages, self._view = evaluation.outages, evaluation.observer.view
+        configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
+        self._broker_session_us = configs.integer("broker.session.timeout.ms") * 1000
+        self._origin_us = self._now_us = target.now_us()
+        self._changed_us = self._origin_us + max((client.starts for client in plan.clients.values()), default=0)
+        """When a step was last in progress, or the last client starts."""
+        self._controller: tuple[str | None, int] = (None, 0)
+        """The active controller, and since when."""
+        self._coordinators: dict[str, str | None] = {}
+        self._cut_off_us: dict[str, int] = {}
+        """By member: when it lost its coordinator."""
+        self._histories: dict[_Client, BacklogHistory] = {}
+        self._behind_us: dict[_Client, int] = {}
+        """When each of those clients was last behind."""
+
+    async def play(self, are_steps_over: Callable[[], bool]) -> None:
+        """Wait until the run has settled or has reached its limit, and record the waits that had not ended."""
+        unsettled_us, limit_us = self._origin_us, self._origin_us + self._plan.duration_max_us
+        endless: dict[_Client, UnfinishedWait] = {}
+        while self._now_us < min(limit_us, unsettled_us + _CALM_US):
+            await asyncio.sleep(_POLL_S)
+            self._evaluation.observer.catch_up()
+            self._now_us = self._target.now_us()
+            self._follow_roles()
+            if not are_steps_over():
+                self._changed_us = max(self._changed_us, self._now_us)
+                self._evaluation.timers.begin()
+            if self._now_us <= self._changed_us:
+                unsettled_us = self._now_us
+                continue
+            behind = self._sample_backlogs()
+            endless = {client: wait for client, wait in endless.items() if client in behind}
+            if self._is_changing() or self._awaits_backlogs(behind, endless):
+                unsettled_us = self._now_us
+        has_settled = self._now_us >= unsettled_us + _CALM_US
+        without_bound = [*endless.values(), *(map(_never_ending, self._checked_lags()) if has_settled else ())]
+        still_open = [] if has_settled else [*waiting_now(self._outages, self._now_us), *self._checked_lags()]
+        self._evaluation.end.settlement = Settlement(without_bound, still_open)
+
+    def _is_changing(self) -> bool:
+        return (
+            self._awaits_cluster()
+            or any(map(self._awaits_group, self._running_members()))
+            or any(map(self._awaits_records, self._producers()))
+            or any(map(self._awaits_check, self._evaluation.checks))
+            or any(not self._has_outlasted_timeouts(wait, self._changed_us) for wait in self._checked_lags())
+        )
+
+    def _is_running(self, name: str) -> bool:
+        workload = self._workloads.controls.get(name)
+        return workload is None or workload.state == "running"
+
+    def _has_passed(self, timeout_s: float, since_us: int) -> bool:
+        return self._now_us >= since_us + timeout_s * US_PER_SECOND + _REACTION_US
+
+    # --- the cluster and the groups ---------------------------------------------------------------
+
+    def _follow_roles(self) -> None:
+        view = self._view
+        if (active := view.active_controller()) != self._controller[0]:
+            self._controller = active, self._now_us
+        for group, members in self._running_members().items():
+            earlier, current = self._coordinators.get(group), coordinator(view, f"group:{as_argument(group)}")
+            self._coordinators[group] = current
+            for name in members:
+                if (earlier and earlier != current) or unnoticed.cannot_heartbeat(view, name, current):
+                    self._cut_off_us.setdefault(name, self._now_us)
+
+    def _awaits_cluster(self) -> bool:
+        """A failed controller can get a healthy broker fenced, and its successor begins every session again."""
+        view = self._view
+        faulted = {target for step in view.active_steps.values() for target in step.targets}
+        began_us = max(self._outages.last_fault_us() or 0, self._controller[1])
+        if not faulted.isdisjoint(view.node_names()) and self._now_us < began_us + self._broker_session_us:
+            return True
+        is_unnoticed = unnoticed.as_controller(view) or unnoticed.as_any_leader(view) or unnoticed.in_any_isr(view)
+        return bool(is_unnoticed) and not self._has_passed(longest_timeout_s(self._plan, ()), self._changed_us)
+
+    def _running_members(self) -> dict[str, list[str]]:
+        members: dict[str, list[str]] = {}
+        for name, client in self._plan.clients.items():
+            if group := client.group or client.share_group:
+                members.setdefault(group, []).extend(filter(self._is_running, [name]))
+        return members
+
+    def _awaits_group(self, name: str) -> bool:
+        """A member works on without its coordinator until its session ends, so no wait shows that loss."""
+        members, group = self._running_members()[name], self._view.groups.get(name)
+        commits_us = self._outages.last_commit_of_client_us
+        is_cut_off = any(commits_us.get(member, 0) < self._cut_off_us.get(member, 0) for member in members)
+        if group is None or not group.state:  # some backends do not show it
+            is_stable = True
+        else:
+            is_stable = group.state in _STABLE_STATES and len(group.members) == len(members)
+        if is_stable and not is_cut_off and not unnoticed.in_group(self._view, name):
+            return False
+        clients = (own.as_consumer for own in self._plan.clients.values() if name in (own.group, own.share_group))
+        since_us = max(self._changed_us, self._evaluation.timers.last_removal_us([name]))
+        return not self._has_passed(longest_timeout_s(self._plan, clients), since_us)
+
+    # --- the records and the checks ---------------------------------------------------------------
+
+    def _producers(self) -> Iterator[ProducerWaits]:
+        return (own for own in self._outages.sends.producers.values() if self._is_running(own.name))
+
+    def _awaits_records(self, producer: ProducerWaits) -> bool:
+        """Whether a producer has yet to send to each of its partitions, since the failure and in every scope."""
+        client = self._plan.clients.get(producer.name)
+        if client is None or client.produce is None or not producer.unsent.has_more:
+            return False
+        starts_us = (scope_of(check, self._evaluation.observer.moments)[0] or 0 for check in self._evaluation.checks)
+        since_us = max(self._origin_us + client.starts, self._outages.last_fault_us() or 0, *starts_us)
+        if self._now_us >= since_us + ROUND_US_MAX:
+            return False
+        sent = [sum(began_us >= since_us for began_us, _ in own.rows(since_us)) for own in producer.partitions.values()]
+        if client.partitioner == "sticky":  # overtime tries its other partitions
+            return not any(sent)
+        return not all(sent) or sum(sent) < len(written_partitions(self._plan, client))
+
+    def _awaits_check(self, check: PlannedCheck) -> bool:
+        """Overtime awaits an `eventually` about a state. Only a run without faults awaits a percentile's records."""
+        condition = check.expression
+        if condition is None:
+            return False
+        if self._outages.first_fault_us is None and any(map(self._lacks_records, condition.terms)):
+            return True
+        times_us = scope_of(check, self._evaluation.observer.moments)
+        if check.kind == "eventually" and not condition.sensitivities:
+            times_us = times_us[0], None
+        return any(self._now_us <= time_us for time_us in times_us if time_us is not None)
+
+    def _lacks_records(self, term: Term) -> bool:
+        """Whether a percentile is still just the maximum."""
+        fraction = parse_quantile(term.options[0]) if term.function in ("delay", "latency") and term.options else None
+        if fraction is None or fraction == 1:
+            return False
+        readers = self._outages.reads.named("group" if term.subject_kind == "group" else "client", term.subject)
+        records = sum(map(_finished, [*self._outages.sends.named(term.subject)] or readers))
+        has_more = any(producer.topic and producer.unsent.has_more for producer in self._producers())
+        return has_more and records < round(1 / (1 - fraction))
+
+    def _checked_lags(self) -> list[UnfinishedWait]:
+        """Return the lags that grow although no client waits, if a check is about them."""
+        conditions = (check.expression for check in self._evaluation.checks if check.expression)
+        terms = [side.term for condition in conditions for side in condition.sensitivities]
+        lags = growing_lags(self._outages, self._now_us) if any(term.measure == "lag" for term in terms) else ()
+        return [lag for lag in lags if any(term.depends_on(lag, self._view) for term in terms)]
+
+    # --- the backlogs -----------------------------------------------------------------------------
+
+    def _sample_backlogs(self) -> list[_Client]:
+        """Return the running clients that are behind. One that has been up to date for a while begins afresh."""
+        readers = (reader for reader in self._outages.reads.readers() if any(map(self._is_running, reader.members)))
+        behind = []
+        for client in (*self._producers(), *readers):
+            sample, is_behind = self._sample(client)
+            if is_behind:
+                behind.append(client)
+                self._behind_us[client] = self._now_us
+                self._histories.setdefault(client, BacklogHistory())
+            elif self._now_us >= self._behind_us.get(client, 0) + _CALM_US:
+                self._histories.pop(client, None)
+            if client in self._histories:
+                self._histories[client].samples.append(sample)
+        return behind
+
+    def _sample(self, client: _Client) -> tuple[Sample, bool]:
+        now_us = self._now_us
+        if isinstance(client, Reader):
+            waiting = self._outages.waiting_for(client, now_us)
+            is_behind = waiting.is_overdue or bool(self._saturated_members(client, is_recent=True))
+            return Sample(now_us, waiting.count, waiting.longest_us, _finished(client)), is_behind
+        waits = client.current(now_us) if client.client.pending or client.unsent.has_more else []
+        age_us = max((now_us - wait.began_us for wait in waits), default=0)
+        return Sample(now_us, len(client.client.pending), age_us, _finished(client)), age_us >= client.expected_delay_us
+
+    def _saturated_members(self, reader: Reader, *, is_recent: bool = False) -> list[str]:
+        def is_busy(name: str) -> bool:
+            work_us = self._workloads.controls[name].client.work
+            if is_recent:
+                return is_saturated(reader, name, work_us, self._now_us, max(_CALM_US, _RECORDS_PER_SPAN * work_us))
+            return is_saturated(reader, name, work_us, self._now_us)
+
+        members = (name for name in reader.members if name in self._workloads.controls and self._is_running(name))
+        return sorted(filter(is_busy, members))
+
+    def _awaits_backlogs(self, behind: Sequence[_Client], endless: dict[_Client, UnfinishedWait]) -> bool:
+        """Whether a backlog is neither steady nor without a bound. Those without one are added to `endless`."""
+        is_open = False
+        for client in (client for client in behind if client not in endless):
+            trend = self._histories[client].trend()
+            if trend in ("growing", "stuck") and (wait := self._without_bound(client, is_stuck=trend == "stuck")):
+                endless[client] = wait
+            elif trend != "steady":
+                is_open = True
+        return is_open
+
+    def _without_bound(self, client: _Client, *, is_stuck: bool) -> UnfinishedWait | None:
+        """Return a wait that grows, unless a timeout may yet end it."""
+        history, now_us = self._histories[client], self._now_us
+        kind = client.kind if isinstance(client, Reader) else "producer"
+        wait = UnfinishedWait(kind, client.name, Period(now_us, now_us), client.names)
+        busy = self._saturated_members(client) if isinstance(client, Reader) else []
+        if not busy and not self._has_outlasted_timeouts(wait, max(self._changed_us, history.samples[0].time_us)):
+            return None
+        subject = f"{kind} {shown(client.name)}"
+        if is_stuck:
+            period = Period(now_us - history.samples[-1].age_us, now_us)
+            return replace(wait, period=period, no_end=f"{subject} makes no progress, and every timeout has passed")
+        finished, arrived = history.rates()
+        cause = f"{subject} finishes {finished:.3g} of {arrived:.3g} records per second"
+        if busy:
+            work_ms = self._workloads.controls[busy[0]].client.work / 1000
+            cause += f", and lacks capacity: the work of {listed(list(map(shown, busy)))} takes {work_ms:g} ms a record"
+        if not busy:
+            cause += ", and every timeout has passed"
+        return replace(wait, no_end=cause, is_backlog=bool(busy))
+
+    def _has_outlasted_timeouts(self, wait: UnfinishedWait, since_us: int) -> bool:
+        timers = self._evaluation.timers
+        stopped = [name for name in self._plan.clients if not self._is_running(name)]
+        since_us = max(since_us, timers.last_removal_us([wait.name] if wait.kind == "group" else []))
+        return self._has_passed(timeout_of_waits_s(self._plan, [wait], stopped), since_us)
+
+
+def _finished(client: _Client) -> int:
+    if isinstance(client, Reader):
+        return sum(position.delays.finished for position in client.positions.values())
+    return sum(len(waits.served_us) for waits in client.partitions.values())
+
+
+def _never_ending(lag: UnfinishedWait) -> UnfinishedWait:
+    what = "cannot commit" if lag.kind == "group" else "does not replicate"
+    return replace(
+        lag, no_end=f"{lag.kind} {shown(lag.name)} {what} {shown(lag.lagging_in)}, and every timeout has passed"
+    )

@@ -1,0 +1,183 @@
+"""`duration: settled` keeps the load until the run has settled, and fails every limit on a wait without a bound."""
+
+import pytest
+
+from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+from fencepost.scenario.language.document import patched
+from fencepost.scenario.language.planning import plan as planning
+from fencepost.scenario.language.planning.resolved import resolved_document
+
+DESIGN = read_document("""
+lab: v2
+name: settles
+duration: settled
+cluster:
+  brokers: 1
+  controllers: 1
+  config: {offsets.topic.num.partitions: 1}
+  topics: {orders: {partitions: 2}}
+clients:
+  shop: {produce: orders, rate: 2/s}
+  worker: {consume: orders, group: billing, committed: end, instances: 2, config: {session.timeout.ms: 9000}}
+expect:
+  - {id: reads, finally: "delay(group:billing) < 500s"}
+""")
+LOSS = [{"id": "loss", "at": "2s", "kill": "worker-1"}]
+SHORT_TIMEOUTS = {"request.timeout.ms": 2000, "delivery.timeout.ms": 5000}
+
+
+def result_of(variant=None, **patch):
+    return run_in_simulation(make_plan(patched(DESIGN, patch), variant), 1, "", is_hashing=False).result
+
+
+def test_healthy_run_settles_within_seconds():
+    result = result_of()
+    assert result.verdict == "as-expected" and result.healing_s < 6
+
+
+def test_rate_max_is_rejected():
+    with pytest.raises(ScenarioError, match="shop has rate: max"):
+        make_plan(patched(DESIGN, {"clients": {"shop": {"rate": "max"}}}))
+
+
+def test_saved_run_still_settles():
+    plan = make_plan(patched(DESIGN, {"steps": [{"at": "5m", "kill": "worker-1"}], "step-times": "varied"}))
+    assert make_plan(resolved_document(plan, 2)).scenario.is_settled
+
+
+@pytest.mark.thorough
+def test_load_lasts_until_the_group_has_noticed_its_lost_member_and_caught_up():
+    result = result_of(steps=LOSS, clients={"worker": {"work": "300ms"}})
+    assert result.verdict == "as-expected" and result.overtime is None
+    assert 12 < result.healing_s < 40
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("work", "steps"), [("700ms", LOSS), ("1050ms", [])])
+def test_backlog_that_grows_fails_any_limit_and_names_the_capacity(work, steps):
+    check = result_of(steps=steps, clients={"worker": {"work": work}}).checks[0]
+    assert check.outcome == "violated" and check.margin.is_endless
+    assert "lacks capacity" in check.detail
+
+
+@pytest.mark.thorough
+def test_member_that_is_nearly_always_busy_keeps_up():
+    assert result_of(clients={"worker": {"work": "980ms"}}).verdict == "as-expected"
+
+
+@pytest.mark.thorough
+def test_client_without_progress_fails_any_limit_after_its_timeouts():
+    result = result_of(
+        steps=[{"at": "2s", "isolate": "shop"}],
+        clients={"shop": {"config": SHORT_TIMEOUTS}, "worker": None},
+        expect=[{"finally": "outage(shop) < 500s"}],
+    )
+    assert result.checks[0].margin.is_endless and "shop makes no progress" in result.checks[0].detail
+
+
+@pytest.mark.thorough
+def test_limit_on_the_lag_of_a_group_that_cannot_commit_fails():
+    result = result_of(
+        steps=[{"at": "2s", "kill": "b2"}],
+        cluster={"brokers": 2, "topics": {"orders": {"partitions": None, "replicas": [["b1"], ["b1"]]}}}
+        | {"config": {"offsets.topic.replication.factor": 2, "min.insync.replicas": 2}},
+        expect=[{"always": "lag(group:billing) < 5000"}],
+        clients={"shop": {"acks": 1}},
+    )
+    assert result.checks[0].outcome != "holds"
+
+
+@pytest.mark.thorough
+def test_wait_that_is_open_at_the_limit_is_inconclusive(monkeypatch):
+    monkeypatch.setattr(planning, "SETTLING_US_MAX", 20_000_000)
+    result = result_of(steps=LOSS, clients={"worker": {"work": "700ms"}})
+    assert result.verdict == "inconclusive" and "had not settled" in result.checks[0].detail
+
+
+@pytest.mark.thorough
+def test_load_covers_a_late_scope():
+    check = {"always": "delay(group:billing) < 2s", "between": ["loss + 30s", "end"]}
+    assert result_of(steps=LOSS, expect=[check]).verdict == "as-expected"
+
+
+@pytest.mark.thorough
+def test_run_without_faults_has_enough_records_for_a_percentile():
+    assert result_of(expect=[{"finally": "delay(shop -> group:billing, p98) < 1s"}]).acked >= 50
+
+
+@pytest.mark.thorough
+def test_step_that_never_comes_does_not_prolong_the_run():
+    steps = [{"id": "never", "when": "acked > 999", "timeout": "2s"}, {"after": "never", "kill": "worker-1"}]
+    result = result_of(steps=steps)
+    assert result.verdict == "inconclusive" and result.healing_s < 10
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("worker", "verdict"),
+    [
+        ({"commit": "before"}, "different"),
+        ({"commit": "after"}, "as-expected"),
+        ({"library": "librdkafka"}, "different"),
+        ({"library": "java"}, "as-expected"),
+    ],
+)
+def test_crash_at_work_skips_a_record_only_after_an_early_commit(worker, verdict):
+    patch = {"failures": ["consumer-crash"], "expect": [{"finally": "worked-at-least-once"}]}
+    result = result_of("consumer-crash-worker-1-at-work", clients={"worker": {"work": "5ms", **worker}}, **patch)
+    assert result.verdict == verdict
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("copier", "verdict"), [({}, "different"), ({"commit": "after"}, "as-expected")])
+def test_crash_at_work_loses_a_copy_only_with_automatic_commits(copier, verdict):
+    result = result_of(
+        "consumer-crash-worker-1-at-work",
+        cluster={"topics": {"copies": {}}},
+        clients={"worker": {"to": "copies", **copier}},
+        failures=["consumer-crash"],
+        expect=[{"finally": "copied-at-least-once"}],
+    )
+    assert result.verdict == verdict
+
+
+@pytest.mark.thorough
+def test_crash_of_a_leader_finds_the_duplicate_of_an_unanswered_write():
+    result = result_of(
+        "broker-crash-leader-orders-0-shop-unanswered",
+        cluster={"brokers": 3, "topics": {"orders": {"replication-factor": 3}}},
+        clients={"shop": {"library": "librdkafka"}, "worker": None},
+        failures=["broker-crash"],
+        expect=[{"finally": "no-duplicates"}],
+    )
+    assert result.duplicates == 1
+
+
+@pytest.mark.thorough
+def test_crash_in_a_transaction_blocks_its_readers():
+    copier = {
+        "transact": "orders",
+        "to": "copies",
+        "group": "copy",
+        "committed": "end",
+        "instances": 2,
+        "rack": ["a", "b"],
+    }
+    result = result_of(
+        "zone-crash-b-job-2-in-transaction",
+        cluster={"brokers": [{"id": "b1", "rack": "a"}], "topics": {"copies": {"partitions": 2}}},
+        clients={
+            "job": copier | {"config": {"session.timeout.ms": 6000, "transaction.timeout.ms": 30000}},
+            "worker": {"consume": "copies", "config": {"isolation.level": "read_committed"}},
+        },
+        failures=["zone-crash"],
+    )
+    assert result.checks[0].margin.figure > 20
+
+
+@pytest.mark.thorough
+def test_failure_whose_window_never_comes_happens_all_the_same():
+    patch = {"clients": {"shop": {"partition": 0}, "worker": {"work": "5ms"}}, "failures": ["consumer-crash"]}
+    assert {result_of(f"consumer-crash-worker-{number}-at-work", **patch).verdict for number in (1, 2)} == {
+        "as-expected"
+    }
