@@ -255,3 +255,15 @@ def test_worst_seed_of_several_variants_names_its_variant():
         for each, seed in study.runs()
     )
     assert Results(study, runs).answer.most_harmed.finding.startswith("The worst seed was 2, for slower (")
+
+
+def test_value_with_unfinished_runs_is_not_said_to_pass_beside_one_that_failed():
+    study = planned("linger.ms=5,50,500", document=FAILURES, seeds=2)
+    failed, passed, *_ = study.combinations
+    findings = Results(study, [outcome("different", combination=failed), outcome(combination=passed)]).answer.findings
+    assert findings.reason == "1 of 3 combinations did not pass under every failure."
+    assert [sentences[0] for sentences in findings.headline[1:]] == [
+        "linger.ms=50: Only 1 of 8 runs finished.",
+        "linger.ms=500: Only 0 of 8 runs finished.",
+    ]
+    assert findings.notes[-1] == "Each row is the worst of its finished runs. In all, 2 of 24 have finished."

@@ -22,13 +22,13 @@ def findings_of_failures(rows: Rows) -> Findings:
     is_complete = len(outcomes) == expected
     verdict = worst([*(outcome.words for outcome in outcomes), PASS if is_complete else INCONCLUSIVE])
     groups = [group for group in rows.groups if group.outcomes]
-    by_values = _by_values(rows, groups)
     if not is_complete and verdict is not FAIL:
-        reason = f"Only {len(outcomes)} of {expected} runs finished."
+        reason = _unfinished(rows.groups, rows)
         parts = [(reason, groups)]
     elif rows.study.variations:
-        reason = _passing_values(by_values)
-        parts = [(f"{values}: {_finding(own, rows)}", own) for values, own in by_values.items()]
+        by_values = _by_values(rows)
+        reason = _passing_values(by_values, rows)
+        parts = [(f"{name}: {_unfinished(own, rows) or _finding(own, rows)}", own) for name, own in by_values.items()]
     else:
         reason = _finding(groups, rows)
         parts = [(reason, groups)]
@@ -53,20 +53,29 @@ def findings_of_failures(rows: Rows) -> Findings:
     )
 
 
-def _by_values(rows: Rows, groups: Sequence[RowGroup]) -> dict[str, list[RowGroup]]:
+def _unfinished(groups: Sequence[RowGroup], rows: Rows) -> str:
+    """Return a sentence if some rows have no verdict yet, because runs are missing and none has failed."""
+    done = sum(len(group.outcomes) for group in groups)
+    expected = sum(len(group.combinations) for group in groups) * len(rows.study.seeds)
+    is_decided = done == expected or any(group.verdict is FAIL for group in groups)
+    return "" if is_decided else f"Only {done} of {expected} runs finished."
+
+
+def _by_values(rows: Rows) -> dict[str, list[RowGroup]]:
     by_values: dict[str, list[RowGroup]] = {}
-    for group in groups:
+    for group in rows.groups:
         settings = (f"{name}={value}" for name, value in zip(rows.headings[1:], group.labels[1:], strict=True))
         by_values.setdefault(shown(", ".join(settings)), []).append(group)
     return by_values
 
 
-def _passing_values(by_values: dict[str, list[RowGroup]]) -> str:
-    passing = [values for values, own in by_values.items() if all(group.verdict is PASS for group in own)]
+def _passing_values(by_values: dict[str, list[RowGroup]], rows: Rows) -> str:
+    decided = {values: own for values, own in by_values.items() if not _unfinished(own, rows)}
+    passing = [values for values, own in decided.items() if all(group.verdict is PASS for group in own)]
     total = count(len(by_values), "combination")
     if len(passing) == len(by_values):
         return f"{len(passing)} of {total} passed under every failure."
-    rest = f"{len(by_values) - len(passing)} of {total} did not pass under every failure."
+    rest = f"{len(decided) - len(passing)} of {total} did not pass under every failure."
     return f"{rest} {some_of(passing)} did." if passing else rest
 
 
@@ -135,4 +144,7 @@ def _notes(rows: Rows) -> Iterator[str]:
         yield "In the cases named -lagging, followers lag before the crash, and waits are not judged."
     if not any(outcome.limits_outages for outcome in outcomes) and not study.under:
         yield "No check limits a wait. Add one, such as finally: delay(CLIENT) < 15s."
-    yield f"Each row is the worst of its targets and of {count(len(study.seeds), 'seed')}."
+    if len(outcomes) < study.run_count:
+        yield f"Each row is the worst of its finished runs. In all, {len(outcomes)} of {study.run_count} have finished."
+    else:
+        yield f"Each row is the worst of its targets and of {count(len(study.seeds), 'seed')}."
