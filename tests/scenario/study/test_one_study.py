@@ -11,7 +11,7 @@ from unittest.mock import MagicMock
 from xml.etree import ElementTree
 
 import pytest
-from tests.scenario.study.sweep_runs import DOCUMENT, FAILURES, Results, limit, outcome, planned
+from tests.scenario.study.sweep_runs import DOCUMENT, FAILURES, SHORT, Results, limit, outcome, planned
 
 from fencepost.analysis.report.figures.definitions import LOST, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures
@@ -267,3 +267,10 @@ def test_value_with_unfinished_runs_is_not_said_to_pass_beside_one_that_failed()
         "linger.ms=500: Only 0 of 8 runs finished.",
     ]
     assert findings.notes[-1] == "Each row is the worst of its finished runs. In all, 2 of 24 have finished."
+
+
+@pytest.mark.thorough
+def test_all_variants_have_a_row_even_if_the_scenario_states_none(command, tmp_path):
+    (tmp_path / "short.yaml").write_text(SHORT.partition("variants:")[0])
+    (row,) = csv.DictReader(io.StringIO(command("--all-variants", "--csv").stdout))
+    assert (row["verdict"], bool(row["p50_ms"])) == ("as-expected", True)

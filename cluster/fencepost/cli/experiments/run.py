@@ -218,7 +218,10 @@ def run(
         _reject_first(
             (records and study.has_failures, "--records is for one run: choose a case with --variant."),
             (records and not study.is_single_run, "--records is for one run: replay the one you want."),
-            (as_csv and study.is_single_run, "--csv requires several runs. For one run's records, use --records FILE."),
+            (
+                as_csv and study.is_single_run and not all_variants,
+                "--csv requires several runs. For one run's records, use --records FILE.",
+            ),
             (scheduler and study.is_single_run and not why, "--scheduler requires several runs, or --why."),
         )
         if bootstrap:
