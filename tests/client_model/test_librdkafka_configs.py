@@ -197,6 +197,20 @@ def test_validate_rejects_what_the_backend_cannot_run(tmp_path, part, options, i
     assert (result.returncode, "--on" in result.stderr) == ((0, False) if is_sound else (2, True))
 
 
+def test_validate_chooses_the_backend_of_each_variant_as_run_does(tmp_path):
+    (tmp_path / "s.yaml").write_text(f"""
+lab: v2
+name: s
+cluster: {{topics: {{orders: {{}}, out: {{}}}}}}
+clients: {{c: {{library: librdkafka, {PRODUCER}, partitioner: sticky}}}}
+sweep: {{vary: {{acks: [1, all]}}}}
+variants:
+  real: {{patch: {{clients: {{c: null, app: {{run: [app], verify: {{input: orders, output: out}}}}}}}}}}
+""")
+    result = run_in_process("validate", "s.yaml", directory=tmp_path)
+    assert result.returncode == 0, result.stderr
+
+
 def test_sticky_partitioner_needs_the_simulator():
     with pytest.raises(ScenarioError, match="--on sim"):
         require_backend(planned(f"{PRODUCER}, partitioner: sticky"), "local")

@@ -43,9 +43,8 @@ def validate(
         try:
             plans, kinds = plans_to_validate(load(file))
             check_lesson(plans[0])
-            backends = _backends(plans, on)
-            _check_backends(plans, backends)
-            _check_sweep(plans[0], backends)
+            _check_backends(plans, on)
+            _check_sweep(plans, on)
             _check_files(plans)
             _review(file, plans[0])
         except ScenarioError as error:
@@ -65,19 +64,20 @@ def _contents(variants: int, kinds: int) -> str:
 
 
 def _backends(plans: Sequence[Plan], on: str | None) -> Sequence[World]:
+    """Return the backends for some plans that one command runs."""
     if on is not None:
         return [cast("World", on)]  # `require_backend` rejects an unknown one
     has_programs = any(plan.programs for plan in plans)
     return plans[0].scenario.only or ["local" if has_programs else "sim"]
 
 
-def _check_backends(plans: Sequence[Plan], backends: Sequence[World]) -> None:
+def _check_backends(plans: Sequence[Plan], on: str | None) -> None:
     """Raise ScenarioError as `run` would. A variant with its own `only` is checked on those backends."""
     from fencepost.scenario.run.backends.launch import require_backend
 
     for plan in plans:
         has_own = plan.scenario.only and plan.scenario.only != plans[0].scenario.only
-        for backend in plan.scenario.only if has_own else backends:
+        for backend in plan.scenario.only if has_own else _backends([plan], on):
             require_backend(plan, backend)
 
 
@@ -97,12 +97,13 @@ def _check_files(plans: Sequence[Plan]) -> None:
         raise ScenarioError(list(problems))
 
 
-def _check_sweep(plan: Plan, backends: Sequence[World]) -> None:
-    if plan.scenario.sweep is not None:
+def _check_sweep(plans: Sequence[Plan], on: str | None) -> None:
+    if (sweep := plans[0].scenario.sweep) is not None:
         from fencepost.scenario.study.study import check_stated_sweep
 
-        for backend in backends:
-            check_stated_sweep(plan, backend)
+        swept = [plan for plan in plans if plan.variant in sweep.variants] or plans[:1]
+        for backend in _backends(swept, on):
+            check_stated_sweep(plans[0], backend)
 
 
 def _review(file: Path, plan: Plan) -> None:
