@@ -111,7 +111,7 @@ READERS = {
     "producer-perf-test": "--payload-file",
     "reassign-partitions": "--reassignment-json-file --topics-to-move-json-file",
     "replay": "PATH",
-    "run": "FILE",
+    "run": "FILE --against",
     "test": "--config --config-file --compose --from --records --sample --schema --output-schema --suite --recheck",
     "trace": "SOURCE",
     "up": "--from --users",
