@@ -21,7 +21,8 @@ def imported(tmp_path, capsys):
         out, err = capsys.readouterr()
         assert "hunter2" not in out + err
         document = read_document(out)
-        make_all_plans(document)
+        variants = {plan.variant for plan in make_all_plans(document)}
+        assert variants >= document["imported"]["failures"].keys()
         return document, " ".join(err.split())
 
     return run

@@ -7,9 +7,14 @@ import fencepost
 from fencepost.importer.compose_variables import interpolate
 from fencepost.importer.images import image_of
 from fencepost.scenario import make_plan, run_in_simulation
+from fencepost.scenario.language.planning.planner import with_failures
 
 MIN_ISR = "min.insync.replicas"
 APACHE = "apache/kafka:4.2.0"
+
+
+def failure_step(document, case):
+    return with_failures(document)["variants"][case]["patch"]["steps"]["failure"]
 
 
 def node(number, roles, settings="", voters="9@ctl:9093"):
@@ -219,7 +224,7 @@ spec: {{partitions: 1, replicas: {replicas}}}
 @pytest.mark.parametrize(("replicas", "loses"), [(1, True), (2, False)])
 def test_rolling_restart_erases_ephemeral_storage(imported, replicas, loses):
     document, notes = imported(strimzi("{type: jbod, volumes: [{id: 0, type: ephemeral}]}", replicas))
-    result = run_in_simulation(make_plan(document, "rolling-restart"), 1, "").result
+    result = run_in_simulation(make_plan(document, "broker-restart"), 1, "").result
     assert (result.lost > 0, result.verdict) == (loses, "different" if loses else "as-expected")
     assert "Ephemeral storage is erased" in notes
 
@@ -235,7 +240,7 @@ def test_rolling_restart_erases_ephemeral_storage(imported, replicas, loses):
 )
 def test_compose_storage_follows_the_mount_of_the_log_directory(imported, keys, verb, is_noted):
     document, notes = imported(compose(k=service(keys=keys)))
-    assert verb in document["variants"]["lose-b1"]["patch"]["steps"][0]
+    assert verb in failure_step(document, "broker-crash-b1")
     assert ("not on a volume" in notes) == is_noted
 
 
@@ -255,7 +260,7 @@ def test_config_without_a_default_may_be_set_on_only_a_later_node(imported):
 @pytest.mark.parametrize("variable", ["KAFKA_LOG_DIRS", "KAFKA_METADATA_LOG_DIR"])
 def test_data_or_metadata_in_shared_memory_is_ephemeral(imported, variable):
     document, _ = imported(compose(k=service(**{variable: "/dev/shm/kafka"})))
-    assert "wipe" in document["variants"]["lose-b1"]["patch"]["steps"][0]
+    assert "wipe" in failure_step(document, "broker-crash-b1")
 
 
 def test_strimzi_uses_the_first_resource_of_a_topic_and_notes_missing_labels(imported):
@@ -269,7 +274,7 @@ def test_strimzi_uses_the_first_resource_of_a_topic_and_notes_missing_labels(imp
 @pytest.mark.parametrize("storage", ["ephemeral", "persistent-claim"])
 def test_dedicated_controller_is_erased_if_its_storage_is_ephemeral(imported, storage):
     text = strimzi("{type: persistent-claim}").replace("persistent-claim", storage, 1)
-    (step,) = imported(text)[0]["variants"]["lose-c1"]["patch"]["steps"]
+    step = failure_step(imported(text)[0], "controller-crash-c1")
     assert step.get("wipe") == (["c1"] if storage == "ephemeral" else None)
 
 

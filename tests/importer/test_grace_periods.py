@@ -42,7 +42,7 @@ def compose(**keys):
 )
 def test_grace_period_of_the_brokers_applies_to_every_stop(imported, text, grace_s, note):
     document, notes = imported(text)
-    assert make_plan(document, "rolling-restart").cluster.grace_us == grace_s * 1_000_000
+    assert make_plan(document, "broker-restart").cluster.grace_us == grace_s * 1_000_000
     assert note in notes
 
 

@@ -25,8 +25,7 @@ def test_topic_description_keeps_broker_ids_assignments_and_configs(imported, te
         "replicas": [["b101", "b102", "b103"], ["b102", "b103", "b101"]],
         "config": {"min.insync.replicas": 2, "cleanup.policy": "compact,delete"},
     }
-    failures = ["lose-b101", "lose-b102", "lose-b103", "rolling-restart", "power-loss"]
-    assert list(document["variants"]) == [*failures, "fixed-lose-b101", "fixed-lose-b103"]
+    assert list(document["variants"]) == ["fixed-broker-crash-b101", "fixed-broker-crash-b103"]
 
 
 def test_zookeeper_era_properties_are_translated(imported):
@@ -49,7 +48,7 @@ def test_strimzi_pools_racks_and_topics_are_imported(imported):
     assert len(racks) == 4
     assert [each["rack"] for each in cluster["controllers"]] == ["zone-a", "zone-b", "zone-c"]
     assert [len({racks[name] for name in each}) for each in cluster["topics"]["Shop_Carts"]["replicas"]] == [3, 3]
-    assert "lose-rack-zone-b" in document["variants"]
+    assert "zone-crash-zone-b" in document["imported"]["failures"]
 
 
 def test_compose_services_are_imported(imported):
@@ -101,7 +100,7 @@ def test_under_replicated_partitions_and_unknown_racks_are_reported(imported):
     offline, _ = imported(TOPICS.replace("Leader: 103", "Leader: none"))
     assert offline["imported"]["in-sync"] == {"audit.log-0": []}
     assert "(see --rack): 102, 103" in notes
-    assert "lose-rack-a" not in document["variants"]
+    assert "zone-crash" not in document["failures"]["kinds"]
 
 
 @pytest.mark.parametrize(
@@ -151,7 +150,7 @@ def test_reduction_keeps_the_only_partition_affected_by_rack_loss(imported):
 
 @pytest.mark.extended
 def test_generated_scenario_shows_which_topics_survive(imported):
-    result = run_in_simulation(make_plan(imported(TOPICS)[0], "lose-b101"), 1, "").result
+    result = run_in_simulation(make_plan(imported(TOPICS)[0], "broker-crash-b101"), 1, "").result
     assert [check.id for check in result.checks if not check.is_as_expected] == ["survival"]
     assert {each.topic: (each.writable, each.unwritable_until_healed, each.lost) for each in result.topics} == {
         "audit.log": (True, False, 0),
@@ -162,7 +161,7 @@ def test_generated_scenario_shows_which_topics_survive(imported):
 
 @pytest.mark.extended
 def test_a_crash_exposes_a_producer_with_acks_1(imported):
-    result = run_in_simulation(make_plan(imported(TOPICS, "acks=1")[0], "lose-b102"), 1, "").result
+    result = run_in_simulation(make_plan(imported(TOPICS, "acks=1")[0], "broker-crash-b102-lagging"), 1, "").result
     assert result.verdict == "different"
     assert result.lost > 0
 

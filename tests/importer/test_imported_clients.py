@@ -47,7 +47,7 @@ def test_conflicting_config_is_not_reported_as_unsupported(imported):
 def test_transactional_producers_get_an_id_each_and_survive_a_crash(imported):
     document, _ = imported(TOPICS, "transactional.id=billing\ntransaction.timeout.ms=20000")
     assert [client["transactional-id"] for client in document["clients"].values()] == list(document["clients"])
-    result = run_in_simulation(make_plan(document, "lose-b1"), 1, "").result
+    result = run_in_simulation(make_plan(document, "broker-crash-b1"), 1, "").result
     assert (result.verdict, result.lost) == ("as-expected", 0)
     assert all(topic.acked and not topic.unwritable_until_healed for topic in result.topics)
 

@@ -42,4 +42,4 @@ def test_brokers_get_the_directories_of_the_one_with_the_fewest(imported, texts,
 @pytest.mark.thorough
 def test_imported_jbod_cluster_survives_a_rolling_restart(imported):
     document, _ = imported(strimzi({"id": 0}, {"id": 1}))
-    assert run_in_simulation(make_plan(document, "rolling-restart"), 1, "").result.verdict == "as-expected"
+    assert run_in_simulation(make_plan(document, "broker-restart"), 1, "").result.verdict == "as-expected"

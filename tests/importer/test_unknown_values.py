@@ -117,7 +117,7 @@ def test_regions_that_cannot_be_one_cluster_are_rejected(imported, west, cause):
 @pytest.mark.parametrize(("factor", "claim"), [(3, "would survive"), (1, "would not survive")])
 def test_result_without_topics_names_that_and_counts_none(imported, factor, claim):
     document, _ = imported(f"node.id=1\ndefault.replication.factor={factor}\nbroker.session.timeout.ms=3000")
-    results = results_of(document, ["lose-b1"])
+    results = results_of(document, ["broker-crash-b1"])
     summary = summarize(results, results.findings())
     assert summary.headline[0].startswith(f"A new topic with the brokers' defaults {claim}")
     assert summary.headline[0].endswith("with assumed values.")

@@ -21,19 +21,19 @@ def limits_in(document, variant, *overrides):
 
 def test_import_without_limits_names_the_options(imported):
     document, notes = imported(TOPICS)
-    assert "failures" not in document and [check["id"] for check in document["expect"]] == ["durable"]
+    assert [check["id"] for check in document["expect"]] == ["durable"]
     assert "those of a crash" in notes and "--max-write-wait and --max-read-wait" in notes
 
 
 @pytest.mark.thorough
 def test_limits_apply_to_every_failure_but_a_power_loss(imported):
     document, notes = imported(TOPICS, **LIMITS)
-    assert document["variants"].keys() == imported(TOPICS)[0]["variants"].keys()
+    assert document["failures"] == ["all", "power-loss"]
     assert {check["finally"] for check in document["expect"]} >= {
         "delay(write-orders) <= 15s",
         "delay(group:app) <= 30s",
     }
-    for variant in ("broker-silent-b101", "lose-b101", "rolling-restart"):
+    for variant in ("broker-silent-b101", "broker-crash-b101", "broker-restart"):
         assert limits_in(document, variant) == {*WRITES, "read-app"}
     assert limits_in(document, "power-loss") == set()
     assert "Assumed one consumer group" in notes and "those of a crash" not in notes
@@ -42,12 +42,12 @@ def test_limits_apply_to_every_failure_but_a_power_loss(imported):
 @pytest.mark.thorough
 def test_limits_leave_out_accepted_outages(imported):
     document, _ = imported(TOPICS, **LIMITS)
-    for variant in ("broker-crash-b103", "lose-b103"):
+    for variant in ("broker-crash-b103", "broker-silent-b103"):
         accepted = "imported/accepted-outages=[audit.log]"
         assert limits_in(document, variant, accepted) == {"write-orders", "write-payments", "read-app"}
         assert make_plan(document, variant, (accepted,)).clients["read-app-1"].read_topics == ("orders", "payments")
-    assert limits_in(document, "lose-b103", "imported/accepted-outages=[orders, payments, audit.log]") == set()
-    assert limits_in(document, "lose-b103", "imported/accepted-outages=[__consumer_offsets]") == WRITES
+    assert limits_in(document, "broker-crash-b103", "imported/accepted-outages=[orders, payments, audit.log]") == set()
+    assert limits_in(document, "broker-crash-b103", "imported/accepted-outages=[__consumer_offsets]") == WRITES
 
 
 @pytest.mark.thorough
@@ -58,14 +58,17 @@ def test_each_group_has_a_member_in_every_rack_and_at_least_two(imported, racks,
     clients = make_plan(document).clients.values()
     for group in ("Billing.v2", "a-b", "app"):
         assert [client.rack for client in clients if client.group == group] == expected
-    assert limits_in(document, "lose-b101") == {"read-billing-v2", "read-a-b", "read-app"}
+    assert limits_in(document, "broker-crash-b101") == {"read-billing-v2", "read-a-b", "read-app"}
     assert f"with {len(expected)} members" in notes and "Assumed one consumer group" not in notes
 
 
 @pytest.mark.thorough
 def test_write_limit_skips_lagging_followers_and_names_a_producer_without_acks(imported):
     document, _ = imported(TOPICS, "acks=1", max_write_wait="15s")
-    assert (limits_in(document, "lose-b101"), limits_in(document, "broker-crash-b101")) == (set(), WRITES)
+    assert (limits_in(document, "broker-crash-b101-lagging"), limits_in(document, "broker-crash-b101")) == (
+        set(),
+        WRITES,
+    )
     document, notes = imported(TOPICS, "acks=0", max_write_wait="15s")
     assert limits_in(document, "broker-crash-b101") == set() and "does not apply with acks=0" in notes
 
@@ -87,10 +90,10 @@ def test_limit_that_a_crash_meets_is_broken_by_a_silent_broker(imported, variant
 @pytest.mark.thorough
 def test_answer_with_limits_leads_to_the_findings(imported, tmp_path):
     document, _ = imported(TOPICS, topic="audit.log", max_write_wait="15s")
-    document |= {"failures": ["controller-crash"], "variants": {"lose-b103": document["variants"]["lose-b103"]}}
+    document |= {"failures": {"kinds": ["broker-crash"], "broker-crash": {"down": "15s"}}, "variants": {}}
     (tmp_path / "mine.yaml").write_text(yaml.safe_dump(document))
     command = "run", "mine.yaml", "--seeds", 1, "--jobs", 1
     assert "--verbose adds which topics survive" in run_in_process(*command, "--no-report", directory=tmp_path).stdout
-    done = run_in_process(*command, "--all-variants", "--report", "out", directory=tmp_path)
+    done = run_in_process(*command, "--verbose", "--report", "out", directory=tmp_path)
     assert "1 topic becomes unreadable" in done.stdout and done.returncode == 1
     assert (tmp_path / "out" / "findings.json").exists() and (tmp_path / "out" / "report.html").exists()

@@ -1,4 +1,4 @@
-"""Turns an inventory into a commented scenario, with one variant for each common kind of failure."""
+"""Turns an inventory into a commented scenario, with the standard failures."""
 
 from __future__ import annotations
 
@@ -13,22 +13,21 @@ import yaml
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs
 from fencepost.base.features import DEFAULT_VERSION, ELR_FEATURE, TRANSACTION_FEATURE
 from fencepost.base.log_dirs import LogDirs
-from fencepost.base.units import US_PER_SECOND
 from fencepost.importer import completion
 from fencepost.importer.client_settings import client_settings
 from fencepost.importer.configs import server_configs
-from fencepost.importer.failures import FAULT_AT_S, SETTLE_S, FailureSteps, disk_failure, node_failures
 from fencepost.importer.fixes import fix_variants
 from fencepost.importer.grace_periods import cluster_grace
 from fencepost.importer.inventory import ImportedClient, ImportedTopic, Inventory, Library, broker_names, release_in
 from fencepost.importer.log_directories import extract_log_directories
 from fencepost.importer.notes import Notes
 from fencepost.importer.reduction import StandIns, reduce_brokers, reduce_topics, size_of, split_mixed_topics
+from fencepost.importer.reported_losses import Loss, disk_loss, ephemeral_nodes, failures_key, node_losses, outage_s
 from fencepost.importer.roles import cluster_configs
 from fencepost.importer.wait_limits import ONLY_CRASHES, WaitLimits
 from fencepost.scenario.language.keys.clients import INSTANCE_ID, Client
 from fencepost.scenario.language.keys.failures import FAILURES
-from fencepost.scenario.language.planning.standard_failures import outage_us
+from fencepost.scenario.language.keys.imported import DURABLE
 from fencepost.scenario.run.survival.classes import FAILURE_CONFIGS, INTERNAL_TOPICS
 from fencepost.tools.errors import usage
 
@@ -39,11 +38,10 @@ _SELECTABLE_GROUP = re.compile(r"\w[\w.-]*", re.ASCII)
 _COMMENTS = {
     "cluster": "Brokers are named after their IDs. `replicas` has one list per partition, preferred leader first.",
     "clients": "A light load on every topic. Set acks and the configs that your applications use.",
-    FAILURES: "The standard failures. A plain `fencepost run` tries them all.",
-    "expect": "The checks. Without a failure, a run is the baseline.",
-    "variants": "One failure each. Losing records in a power loss is reported, but does not fail the run: "
-    "by default, Kafka does not flush to disk before it acknowledges a write. "
-    "A fixed-* variant repeats a failure with the changes that should cure it.",
+    FAILURES: "The failures that `fencepost run` tries. Losing records in a power loss is reported, but does not fail "
+    "the run: by default, Kafka does not flush to disk before it acknowledges a write.",
+    "expect": "The checks.",
+    "variants": "Each repeats a failure with the changes that should cure it.",
     "imported": "For the findings, which repeat the assumptions. A real partition that is not simulated "
     "gets the result of one that has the same configs, and loses the same replicas.",
 }
@@ -80,11 +78,15 @@ def generate_scenario(
     grace, real_size = cluster_grace(inventory), size_of(inventory)
     producers, consumers = _client_settings(inventory, limits)
     lags = len(inventory.brokers) > 1 and any(producer["acks"] in (0, 1) for producer in producers)
-    outage_s = outage_us(Configs(config)) // US_PER_SECOND
 
     stand_ins = {} if full else reduce_brokers(inventory, max(3, completion.brokers_needed(inventory, config)))
-    failures = node_failures(inventory, FAULT_AT_S, outage_s, lags=lags)
-    real = {} if full else reduce_topics(inventory, [failure.hits for failure in failures.values()], stand_ins)
+    failures = node_losses(inventory)
+    if ephemeral := ephemeral_nodes(inventory):
+        inventory.notes.remark(
+            "Ephemeral storage is erased when a node is lost or restarted; power-loss shows the case that it survives",
+            *ephemeral,
+        )
+    real = {} if full else reduce_topics(inventory, [failure.hits for failure in failures], stand_ins)
     if real:
         inventory.notes.remark(f"Reduced {real_size} to a representative {size_of(inventory)}; --full keeps everything")
     whole = dict(inventory.topics)
@@ -94,8 +96,7 @@ def generate_scenario(
         if internal in inventory.topics:
             config[f"{prefix}.num.partitions"] = str(len(inventory.topics[internal].replicas))
     if (directories := LogDirs.of(config)).has_several:
-        lag_ms = Configs(config).integer("replica.lag.time.max.ms")
-        failures["lose-disk"] = disk_failure(inventory, directories, FAULT_AT_S, outage_s, lag_ms)
+        failures.append(disk_loss(inventory, directories))
 
     # With limits, a group is one application, so that it can lose a member or be deployed.
     groups = [settings for settings in consumers if "group" in settings and limits.are_stated]
@@ -111,21 +112,18 @@ def generate_scenario(
     sections = {
         "cluster": _cluster(inventory, config, grace),
         "clients": clients,
-        **({FAILURES: "all"} if limits.are_stated else {}),
-        "expect": [*(each.check for each in checks), {"id": "durable", "finally": "no-lost-acks"}],
-        "variants": {key: failure.variant(list(subjects)) for key, failure in failures.items()} | fixes,
-        "imported": imported | _without_empty({"parts": parts, "limits": subjects}),
+        FAILURES: failures_key(failures, outage_s(Configs(config)), has_limits=limits.are_stated),
+        "expect": [*(each.check for each in checks), {"id": DURABLE, "finally": "no-lost-acks"}],
+        "variants": fixes,
+        "imported": imported | _without_empty({"ephemeral": ephemeral, "parts": parts, "limits": subjects}),
     }
-    command = "fencepost run FILE" if limits.are_stated else "fencepost run FILE --all-variants"
-    text = _comment(f"Generated by `fencepost import`. Run it with: {command}")
+    text = _comment("Generated by `fencepost import`. Run it with: fencepost run FILE")
     text += _comment("The section `imported` lists what was assumed or not understood.")
     text += "".join(_comment(f"- {note}") for note in inventory.notes.remarks)
     text += f"lab: v2\nname: {_identifier(name, (), 'cluster')}\n"
-    text += "" if limits.are_stated else f"duration: {SETTLE_S}s\n"
-    for key, value in sections.items():
+    for key, value in _without_empty(sections).items():
         text += "\n" + _comment(_COMMENTS[key])
-        flow_style = False if isinstance(value, str) else None
-        text += yaml.dump({key: value}, Dumper=_Dumper, sort_keys=False, default_flow_style=flow_style, width=_WIDTH)
+        text += yaml.dump({key: value}, Dumper=_Dumper, sort_keys=False, default_flow_style=None, width=_WIDTH)
     return text
 
 
@@ -158,7 +156,7 @@ def _complete(inventory: Inventory, racks: Mapping[int, str], topics: re.Pattern
 
 def _imported(
     inventory: Inventory,
-    failures: Mapping[str, FailureSteps],
+    failures: Sequence[Loss],
     fixes: list[str],
     stand_ins: StandIns,
     real: Mapping[str, ImportedTopic],
@@ -171,7 +169,7 @@ def _imported(
     topics = {**inventory.topics, **real}
     return _without_empty(
         {
-            "failures": {name: failure.kind for name, failure in failures.items()},
+            "failures": {failure.name: failure.kind for failure in failures},
             "fixes": fixes,
             "assumptions": inventory.notes.assumptions,
             "not-understood": inventory.notes.not_understood,
@@ -191,7 +189,9 @@ def _imported(
 
 def _note_assumptions(inventory: Inventory, config: Mapping[str, str], brokers: int, *, lags: bool) -> None:
     if lags:
-        inventory.notes.remark("Replication stalls for 2 s before each crash, to show what acks=0 or acks=1 can lose")
+        inventory.notes.remark(
+            "In the cases named -lagging, replication stalls before the crash, to show what acks=0 or acks=1 can lose"
+        )
     if not inventory.zookeepers and ELR_FEATURE not in inventory.features:
         inventory.notes.assume("Assumed eligible leader replicas, as in new clusters since Kafka 4.1")
     for internal in ("__consumer_offsets", "__transaction_state"):

@@ -10,8 +10,9 @@ from unittest.mock import patch
 from fencepost.base.features import ELR_FEATURE
 from fencepost.importer import reduction
 from fencepost.importer.generator import generate_scenario
-from fencepost.importer.inventory import ImportedNode, Inventory
+from fencepost.importer.inventory import ImportedClient, ImportedNode, Inventory
 from fencepost.scenario import make_all_plans, read_document, run_in_simulation
+from fencepost.scenario.language.planning.planner import with_failures
 from fencepost.scenario.run.survival.findings import SurvivalResults
 
 
@@ -26,7 +27,7 @@ def generated_cluster(seed, brokers=5, topics=9):
         node = inventory.nodes[number] = ImportedNode(True, is_controller, racks[number % len(racks)], config, True)
         node.is_ephemeral = has_ephemeral and number > 3
     if has_acks_1:
-        inventory.producers["producer"] = {"acks": "1"}
+        inventory.producers.append(ImportedClient("java", {"acks": "1"}))
     if is_old:
         inventory.features[ELR_FEATURE] = 0
     shapes = [(3, 2), *rng.sample([(1, 1), (1, 2), (2, 1), (2, 2), (3, 1), (3, 3)], 2)]
@@ -46,13 +47,16 @@ def document_of(inventory, *, full=False):
         return read_document(generate_scenario(inventory, "generated", racks={}, topics=None, full=full))
 
 
+def with_cases_as_variants(document):
+    """Return a document whose cases can be edited."""
+    return {key: value for key, value in with_failures(document).items() if key != "failures"}
+
+
 def results_of(document, variants=None, overrides=()):
     base, *plans = make_all_plans(document, overrides)
-    results, failures = SurvivalResults(base), document["imported"]["failures"]
-    for plan in plans:
-        if plan.variant in (variants or failures):
-            run = run_in_simulation(plan, 1, "", is_hashing=False, repeats_import=False)
-            results.add(plan.variant, run.observation)
+    results, imported = SurvivalResults(base), base.scenario.imported
+    chosen = (plan for plan in plans if imported.failure_key(plan.variant) in (variants or imported.failures))
+    results.add_worst((plan.variant, run_in_simulation(plan, 1, "", is_hashing=False).observation) for plan in chosen)
     return results
 
 

@@ -10,7 +10,7 @@ from itertools import count
 from random import Random
 
 import pytest
-from tests.importer.survival.generated_clusters import document_of, results_of
+from tests.importer.survival.generated_clusters import document_of, results_of, with_cases_as_variants
 
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.key_hash import key_hash
@@ -72,7 +72,7 @@ def ids(prefix):
 
 def stopped_clients(document, variant):
     """Return the internal topics of which some client commits nothing in the last seconds of the failure."""
-    document, groups, producers = deepcopy(document), ids("g"), ids("t")
+    document, groups, producers = deepcopy(with_cases_as_variants(document)), ids("g"), ids("t")
     load = {"produce": "data", "rate": "1/s"}
     document["clients"] = {
         "source": load,
@@ -80,9 +80,10 @@ def stopped_clients(document, variant):
         **{name: {**load, "transactional-id": name, "transaction": "1s"} for name in producers},
     }
     patch, end_s = document["variants"][variant]["patch"], FAULT_AT_S + OUTAGE_S
-    patch["steps"][0] |= {"at": f"{FAULT_AT_S}s", "for": f"{OUTAGE_S}s"}
-    patch["duration"] = f"{end_s}s"
-    trace = run_in_simulation(make_plan(document, variant), 1, "", is_hashing=False, repeats_import=False).trace
+    patch["steps"] = {"failure": patch["steps"]["failure"]}
+    patch["steps"]["failure"] |= {"at": f"{FAULT_AT_S}s", "for": f"{OUTAGE_S}s"}
+    patch |= {"duration": f"{end_s}s", "step-jitter": None, "overtime": None, "timer-phases": None}
+    trace = run_in_simulation(make_plan(document, variant), 1, "", is_hashing=False).trace
     commits = [(traced.time_us, traced.event.group) for traced in select(trace, OffsetCommitted)]
     finished = select(trace, TransactionResolved)
     commits += [(traced.time_us, traced.node) for traced in finished if traced.event.outcome == "committed"]

@@ -6,14 +6,14 @@ import re
 import pytest
 import yaml
 from playwright.sync_api import expect, sync_playwright
-from tests.importer.survival.generated_clusters import document_of, results_of
+from tests.importer.survival.generated_clusters import document_of, results_of, with_cases_as_variants
 from tests.scenario.run.command_runs import fencepost
 from tests.ui.exported_site import CHROMIUM
 
 from fencepost.analysis.report.player import saved_messages
 from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.api import calls
-from fencepost.importer.inventory import ImportedNode, Inventory
+from fencepost.importer.inventory import ImportedClient, ImportedNode, Inventory
 from fencepost.importer.survival.exports import reassignment_json
 from fencepost.importer.survival.summary import summarize
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
@@ -52,7 +52,7 @@ def text_of(results):
 def test_topic_that_is_not_simulated_is_named_with_its_own_broker():
     document = document_of(cluster())
     assert "tmp.b" not in document["cluster"]["topics"]
-    text = text_of(results_of(document, ["lose-b1"]))
+    text = text_of(results_of(document, ["broker-crash-b1"]))
     assert text.startswith("2 of 6 topics do not survive the loss of b1.")
     assert "they have 1 replica tmp.a (b1), tmp.b (b1)" in text
     assert "8 other failures did not run" in text
@@ -60,7 +60,7 @@ def test_topic_that_is_not_simulated_is_named_with_its_own_broker():
 
 @pytest.mark.thorough
 def test_topic_is_unknown_once_the_one_that_stood_for_it_is_changed():
-    results = results_of(document_of(cluster()), ["lose-b1"], ("cluster/topics/tmp.a/config/flush.ms=1",))
+    results = results_of(document_of(cluster()), ["broker-crash-b1"], ("cluster/topics/tmp.a/config/flush.ms=1",))
     assert results.columns[0].topics["tmp.b"].effect == "unknown"
     assert "1 topic is unknown" in text_of(results)
     assert "No acknowledged record" not in text_of(results)
@@ -68,14 +68,17 @@ def test_topic_is_unknown_once_the_one_that_stood_for_it_is_changed():
 
 @pytest.mark.thorough
 def test_loss_of_a_broker_is_unknown_if_the_run_ends_before_the_failover():
-    document = document_of(cluster({"t": (2, ["134"])}))
-    document["variants"]["lose-b1"]["patch"]["duration"] = "5s"
-    assert "1 topic is unknown" in text_of(results_of(document, ["lose-b1"]))
+    document = with_cases_as_variants(document_of(cluster({"t": (2, ["134"])})))
+    document["variants"]["broker-crash-b1"]["patch"] = {
+        "duration": "5s",
+        "steps": [{"id": "fault", "at": "3s", "kill": "b1", "for": "8s"}],
+    }
+    assert "1 topic is unknown" in text_of(results_of(document, ["broker-crash-b1"]))
 
 
 @pytest.mark.thorough
 def test_lost_quorum_is_the_cause_for_a_well_placed_topic():
-    results = results_of(document_of(cluster({"t": (2, ["134"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
+    results = results_of(document_of(cluster({"t": (2, ["134"])}, controllers=(1, 2, 3))), ["zone-crash-a"])
     assert [(each.effect, each.cause.code, each.fixes) for each in results.findings() if "t" in each.topics] == [
         ("unreadable", "no-controller", {})
     ]
@@ -86,7 +89,7 @@ def test_lost_quorum_is_the_cause_for_a_well_placed_topic():
 def test_only_dedicated_controller_is_a_finding_although_no_topic_stops():
     inventory = cluster({"t": (2, ["134"])})
     inventory.node(9).is_controller = True
-    results = results_of(document_of(inventory), ["lose-c1"])
+    results = results_of(document_of(inventory), ["controller-crash-c1"])
     assert (results.without_quorum, results.findings()) == (["c1"], [])
     assert text_of(results).startswith("Leader elections stop with the loss of one controller.")
 
@@ -95,7 +98,7 @@ def test_only_dedicated_controller_is_a_finding_although_no_topic_stops():
 def test_all_clear_comes_with_its_assumptions_and_the_settings_that_allow_a_loss():
     inventory = cluster({"t": (2, ["134"]), "u": (1, ["134"])}, **{"vendor.placement": "x"})
     inventory.topic("t").config["unclean.leader.election.enable"] = "true"
-    results = results_of(document_of(inventory), ["lose-b1"])
+    results = results_of(document_of(inventory), ["broker-crash-b1"])
     assert results.loss_settings() == {
         "unclean.leader.election.enable=true": ["t"],
         "min.insync.replicas=1": ["__consumer_offsets", "u"],
@@ -111,16 +114,16 @@ def test_all_clear_comes_with_its_assumptions_and_the_settings_that_allow_a_loss
 @pytest.mark.thorough
 def test_summary_names_failures_instead_of_variants():
     document = document_of(cluster({"t": (1, ["1"])}))
-    text = text_of(results_of(document, ["lose-b1", *document["imported"]["fixes"]]))
+    text = text_of(results_of(document, ["broker-crash-b1", *document["imported"]["fixes"]]))
     assert "With the fixes, all simulated topics survive the loss of b1." in text
-    assert "lose-" not in text
+    assert "broker-crash" not in text
 
 
 @pytest.mark.thorough
 def test_assumed_placement_gets_no_plan():
     inventory = cluster({"t": (1, ["1"])})
     inventory.topic("t").is_placement_assumed = True
-    results = results_of(document_of(inventory), ["lose-b1"])
+    results = results_of(document_of(inventory), ["broker-crash-b1"])
     assert "t* (b1)" in text_of(results)
     assert reassignment_json(results, results.findings()) is None
 
@@ -129,7 +132,7 @@ def test_assumed_placement_gets_no_plan():
 def test_broker_with_an_assumed_id_is_in_no_plan():
     inventory = Inventory(unnumbered=[ImportedNode(is_broker=True) for _ in range(3)])
     inventory.add_partition("t", 0, [1001], [1001])
-    results = results_of(document_of(inventory), ["lose-b1001"])
+    results = results_of(document_of(inventory), ["broker-crash-b1001"])
     assert "lacks the ID of a broker" in text_of(results)
     assert reassignment_json(results, results.findings()) is None
 
@@ -139,7 +142,7 @@ def test_replica_outside_the_real_isr_does_not_count():
     inventory = cluster(dict.fromkeys(("fine", "shrunk", "alone", "lagging"), (2, ["134"])))
     for name, isr in {"shrunk": [1, 3], "alone": [1], "lagging": [3, 4]}.items():
         inventory.add_partition(name, 0, [1, 3, 4], isr)
-    results = results_of(document_of(inventory), ["lose-b1"])
+    results = results_of(document_of(inventory), ["broker-crash-b1"])
     assert [(each.effect, each.cause.code, each.topics) for each in results.findings()] == [
         ("unreadable", "out-of-sync", {"alone": {"b1": [0]}}),
         ("unwritable", "out-of-sync", {"shrunk": {"b1": [0]}}),
@@ -150,7 +153,7 @@ def test_replica_outside_the_real_isr_does_not_count():
 @pytest.mark.thorough
 @pytest.mark.parametrize("full", [False, True])
 def test_partition_with_fewer_replicas_than_the_rest_of_its_topic_is_found(full):
-    results = results_of(document_of(cluster({"t": (2, ["134", "13", "314"])}), full=full), ["lose-b1"])
+    results = results_of(document_of(cluster({"t": (2, ["134", "13", "314"])}), full=full), ["broker-crash-b1"])
     assert text_of(results).startswith("1 of 1 topic does not")
     assert not results.columns[0].topics["t"].is_unknown
     plan = reassignment_json(results, results.findings())
@@ -159,14 +162,14 @@ def test_partition_with_fewer_replicas_than_the_rest_of_its_topic_is_found(full)
 
 @pytest.mark.thorough
 def test_fix_names_the_failure_that_it_does_not_fix():
-    results = results_of(document_of(cluster({"t": (1, ["1"])}, controllers=(1, 2, 3))), ["lose-rack-a"])
+    results = results_of(document_of(cluster({"t": (1, ["1"])}, controllers=(1, 2, 3))), ["zone-crash-a"])
     assert "That is not enough for the loss of rack a." in text_of(results)
 
 
 @pytest.mark.thorough
 def test_internal_topic_without_a_placement_is_checked_by_its_configs():
     configs = {"offsets.topic.replication.factor": "2", "min.insync.replicas": "2"}
-    results = results_of(document_of(cluster({"t": (2, ["134"])}, **configs)), ["lose-b2"])
+    results = results_of(document_of(cluster({"t": (2, ["134"])}, **configs)), ["broker-crash-b2"])
     assert [(each.effect, each.cause.code, list(each.topics)) for each in results.findings()] == [
         ("unwritable", "no-spare-replica", ["__consumer_offsets"])
     ]
@@ -176,21 +179,21 @@ def test_internal_topic_without_a_placement_is_checked_by_its_configs():
 @pytest.mark.extended
 def test_group_has_formed_before_the_power_loss_and_recovers():
     inventory = cluster({"t": (2, ["134"])})
-    inventory.consumers["consumer"] = {"group.id": "g"}
+    inventory.consumers.append(ImportedClient("java", {"group.id": "g"}))
     assert run_in_simulation(make_plan(document_of(inventory), "power-loss"), 1, "").result.verdict == "as-expected"
 
 
 @pytest.mark.thorough
 def test_lost_disk_takes_down_only_its_own_replicas():
     document = document_of(cluster({"t": (1, ["1", "1"])}, **{"log.dirs": "/a,/b"}), full=True)
-    (finding,) = results_of(document, ["lose-disk"]).findings()
+    (finding,) = results_of(document, ["disk-loss-b1-2"]).findings()
     assert (finding.effect, len(finding.topics["t"]["a disk of b1"])) == ("unreadable", 1)
 
 
 @pytest.mark.thorough
 def test_lost_disk_lasts_until_leaders_stop_waiting_for_its_followers():
     document = document_of(cluster({"t": (2, ["123", "213"])}, **{"log.dirs": "/a,/b"}), full=True)
-    impact = results_of(document, ["lose-disk"]).columns[0].topics["t"]
+    impact = results_of(document, ["disk-loss-b1-2"]).columns[0].topics["t"]
     assert impact.effect == "recovers"
     assert impact.unwritable_s > 25
 
@@ -211,7 +214,7 @@ def test_run_passes_only_if_the_file_accepts_each_outage(tmp_path):
     def run(*accepted):
         document["imported"]["accepted-outages"] = list(accepted)
         (tmp_path / "cluster.yaml").write_text(yaml.safe_dump(document, sort_keys=False))
-        options = ("--variant", "lose-b1", "--set", "timer-phases=fixed", "--no-report")
+        options = ("--variant", "broker-crash-b1", "--no-report")
         return fencepost("run", tmp_path / "cluster.yaml", *options)
 
     assert "FAIL: tmp.b did not survive" in run("tmp.a").stdout
@@ -223,9 +226,8 @@ def test_run_passes_only_if_the_file_accepts_each_outage(tmp_path):
 
 @pytest.fixture(scope="module")
 def file(tmp_path_factory):
-    """With fixed phases, each failure runs once instead of on three seeds."""
     path = tmp_path_factory.mktemp("findings") / "cluster.yaml"
-    path.write_text(yaml.safe_dump(document_of(cluster()) | {"timer-phases": "fixed"}, sort_keys=False))
+    path.write_text(yaml.safe_dump(document_of(cluster()), sort_keys=False))
     return path
 
 
@@ -233,7 +235,7 @@ def file(tmp_path_factory):
 def saved(file):
     """A browser reads these runs, so all their tests are live, or two stages of CI would simulate them."""
     folder = file.parent
-    run = fencepost("run", file, "--all-variants", "--report", folder)
+    run = fencepost("run", file, "--seeds", "1", "--report", folder)
     assert run.returncode == 1, run.stderr
     return folder, run.stdout
 
@@ -264,7 +266,7 @@ def test_summary_names_the_weak_topics_worst_first_and_the_plan_fixes_them(saved
 
 @pytest.mark.thorough
 def test_json_of_one_failure_has_every_real_topic(file):
-    result = json.loads(fencepost("run", file, "--variant", "lose-b1", "--set", "timer-phases=varied", "--json").stdout)
+    result = json.loads(fencepost("run", file, "--variant", "broker-crash-b1", "--json").stdout)
     assert result["verdict"] == FAIL.run
     down = {each["topic"]: each["unreadable_until_healed"] for each in result["topics"]}
     assert down == {name: name.startswith("tmp") for name in TOPICS if name != "__consumer_offsets"}
@@ -284,7 +286,7 @@ def test_saved_files_fail_as_the_command_does(saved):
 
 @pytest.mark.live
 @pytest.mark.thorough
-@pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-rack-a", PASS)])
+@pytest.mark.parametrize(("variant", "verdict"), [("broker-crash-b1", FAIL), ("fixed-zone-crash-a", PASS)])
 def test_saved_run_of_one_failure_has_its_own_verdict(saved, variant, verdict):
     folder = saved[0] / variant
     assert json.loads((folder / "result.json").read_text())["verdict"] == verdict.run
@@ -299,32 +301,24 @@ def test_saved_run_of_one_failure_has_its_own_verdict(saved, variant, verdict):
 @pytest.mark.parametrize(("accepted", "verdict"), [("[tmp.a]", FAIL), ("[tmp.a, tmp.b]", PASS)])
 def test_changed_copy_of_a_saved_run_must_survive_too(saved, accepted, verdict):
     changes = (f"imported/accepted-outages={accepted}",)
-    source = Source(run=str(saved[0] / "lose-b1"), changes=changes)
+    source = Source(run=str(saved[0] / "broker-crash-b1"), changes=changes)
     assert play({"query": source.query}, lambda _: None)["verdict"] == verdict.run
 
 
 @pytest.mark.thorough
 def test_sweep_of_a_failure_that_topics_do_not_survive_fails(file):
-    options = ("--variant", "lose-b1", "--seeds", "2", "--jobs", "1", "--no-report")
+    options = ("--variant", "broker-crash-b1", "--seeds", "2", "--jobs", "1", "--no-report")
     sweep = fencepost("run", file, *options)
     assert sweep.returncode == FAIL.exit_code
     assert "survival" in sweep.stdout
 
 
 @pytest.mark.thorough
-@pytest.mark.extended_except("lose-b1")
-@pytest.mark.parametrize(("variant", "verdict"), [("lose-b1", FAIL), ("fixed-lose-rack-a", PASS)])
+@pytest.mark.extended_except("broker-crash-b1")
+@pytest.mark.parametrize(("variant", "verdict"), [("broker-crash-b1", FAIL), ("fixed-zone-crash-a", PASS)])
 def test_python_gets_the_verdict_of_the_command(file, variant, verdict):
     assert calls.run(file, variant=variant).verdict == verdict.run
     assert calls.sweep(file, variant=variant, seeds=1, jobs=1).verdict == verdict.run
-
-
-@pytest.mark.live
-@pytest.mark.thorough
-def test_script_gets_the_verdict_counts_and_replay_command_of_every_run(saved):
-    folder, out = saved
-    runs = re.findall(r"^\S.*s\n  acked \d+ .* duplicates 0\n  replay: fencepost run .*\n  [PF]A", out, re.MULTILINE)
-    assert len(runs) == len(list(folder.glob("*/result.json"))) > 9
 
 
 @pytest.mark.live
@@ -349,7 +343,7 @@ def test_matrix_is_filtered_by_topic_failure_and_effect(saved):
 @pytest.mark.thorough
 @pytest.mark.parametrize(("duration", "effect"), [("6s", "unknown"), ("30s", "recovers")])
 def test_restart_that_the_end_of_the_run_cuts_short_is_no_recovery(duration, effect):
-    document = document_of(cluster({"t": (1, ["1"])}))
+    document = with_cases_as_variants(document_of(cluster({"t": (1, ["1"])})))
     steps = [{"id": "fault", "at": "3s", "stop": "b1", "for": "10s"}]
-    document["variants"]["rolling-restart"]["patch"] = {"duration": duration, "steps": steps}
-    assert results_of(document, ["rolling-restart"]).columns[0].topics["t"].effect == effect
+    document["variants"]["broker-restart"]["patch"] = {"duration": duration, "steps": steps}
+    assert results_of(document, ["broker-restart"]).columns[0].topics["t"].effect == effect

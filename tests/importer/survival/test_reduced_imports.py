@@ -3,7 +3,7 @@
 import pytest
 from tests.importer.survival.generated_clusters import compare, document_of, generated_cluster
 
-from fencepost.importer.failures import node_failures
+from fencepost.importer.reported_losses import node_losses
 from fencepost.scenario import make_plan
 from fencepost.scenario.run.survival.classes import class_of, settings_of
 from fencepost.scenario.run.survival.findings import SurvivalResults
@@ -27,9 +27,9 @@ def test_every_class_of_every_real_failure_has_a_simulated_partition(seed):
     plan = make_plan(document_of(inventory))
     results = SurvivalResults(plan)
     partitions = [(settings_of(each.name, each.configs), own) for each in plan.cluster.topics for own in each.placement]
-    for variant, failure in node_failures(inventory, 3, 1, lags=False).items():
+    for failure in node_losses(inventory):
         classes = {class_of(*each, failure.hits): UNAFFECTED for each in partitions}
-        results.add(variant, Observation(failure.hits, {}, classes, False, False))
+        results.add(failure.name, Observation(failure.hits, {}, classes, False, False))
     assert len(plan.cluster.brokers) < len(results.of_kind("broker")) == 20
     listed = [name for name, topic in results.cluster.topics.items() if not topic.is_derived]
     assert len(listed) == 41

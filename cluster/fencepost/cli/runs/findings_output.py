@@ -20,8 +20,7 @@ from fencepost.importer.survival.exports import findings_json, findings_section,
 from fencepost.importer.survival.summary import summarize
 from fencepost.importer.survival.unknowns import decisive_assumptions
 from fencepost.scenario.run.survival.findings import SurvivalResults
-from fencepost.scenario.run.survival.observation import Observation
-from fencepost.scenario.run.survival.repeats import worst_of_seeds
+from fencepost.scenario.run.survival.matrix import columns_of
 from fencepost.scenario.run.survival.verdict import SURVIVAL_CHECK, outage_text
 from fencepost.scenario.study.answer.answer import Answer, Cause
 from fencepost.scenario.study.outcome import Outcome
@@ -33,7 +32,10 @@ _PLAN_FILE = "reassignment.json"
 
 @dataclass(kw_only=True)
 class FindingsOutput(ResultsOutput):
-    """For a large cluster, the findings replace the text of each run. For a small one, they follow it."""
+    """Prints one case, or the variants that an earlier release imported.
+
+    For a large cluster, the findings replace the text of each variant. For a small one, they follow it.
+    """
 
     survival: SurvivalResults
     _unaccepted: Sequence[str] = ()
@@ -94,8 +96,10 @@ class FindingsOutput(ResultsOutput):
                 print(f"The plan for kafka-reassign-partitions {place}", flush=True)
 
     def amended(self, answer: Answer) -> Answer:
-        """The findings name the topics that did not survive, with their causes and fixes."""
-        answer = super().amended(answer)
+        return self.with_findings(super().amended(answer))
+
+    def with_findings(self, answer: Answer) -> Answer:
+        """Return an answer that names the topics that did not survive, with their causes and fixes."""
         if not self.survival.columns:
             return answer
         described = summarize(self.survival, self.survival.findings())
@@ -115,10 +119,18 @@ class FindingsOutput(ResultsOutput):
 
 @dataclass(kw_only=True)
 class ImportedFailuresOutput(FailuresOutput):
-    """Follows the answer of the standard failures with an import's findings, or with a line that leads to them."""
+    """Follows the answer of the standard failures with an import's findings.
+
+    With limits on waits, those are the answer, and a line leads to the findings unless `shows_findings`.
+    """
 
     shows_findings: bool
     _runs: list[Finished] = field(default_factory=list)
+    _findings: FindingsOutput | None = None
+
+    def __post_init__(self) -> None:
+        self._survival = SurvivalResults(self.study.plans[0])
+        self._imported = self._survival.cluster.imported
 
     @property
     def needs_results(self) -> bool:
@@ -128,14 +140,24 @@ class ImportedFailuresOutput(FailuresOutput):
         super().add(outcome, launched)
         self._runs += [] if launched is None else [launched.finished]
 
+    def print_json(self, outcome: Outcome, launched: Launched | None) -> None:
+        failure = self._imported.failure_key(outcome.combination.variant)
+        if launched is None or launched.finished.observation is None or failure not in self._imported.failures:
+            super().print_json(outcome, launched)
+            return
+        column, *_ = columns_of(self._survival.cluster, failure, launched.finished.observation)
+        print(json.dumps(run_json(self._survival, launched.finished.result, column)), flush=True)
+
     def finish(self, answer: Answer, outcomes: OutcomeSet, saved: SavedRuns | None) -> None:
+        imported, findings = self._imported, self._findings_so_far()
+        is_printed = (self.shows_findings or not imported.limits) and bool(findings.survival.columns)
+        if is_printed:  # the findings explain those causes
+            answer = replace(answer, causes=[cause for cause in answer.causes if cause.check != SURVIVAL_CHECK])
         super().finish(answer, outcomes, saved)
-        imported, findings = self.study.plans[0].scenario.imported, self._findings()
-        assert imported is not None
         if imported.accepted_outages and imported.limits and not self.as_json:
             print("The table includes the waits of accepted outages, to which no limit applies.")
-        is_printed = self.shows_findings and bool(findings.survival.columns)
         findings.report_findings(saved, is_printed=is_printed and not self.as_json)
+        self._findings = findings
         if self.as_json or is_printed:
             return
         if imported.not_understood:
@@ -146,16 +168,15 @@ class ImportedFailuresOutput(FailuresOutput):
         elif imported.assumptions:
             print("This rests on the import's assumptions: see `imported` in the file.")
 
-    def _findings(self) -> FindingsOutput:
-        survival = SurvivalResults(self.study.plans[0])
-        by_variant: dict[str | None, list[Observation]] = {}
-        for run in self._runs:
-            if run.observation is not None:
-                by_variant.setdefault(run.result.variant, []).append(run.observation)
-        for variant, (first, *others) in by_variant.items():
-            survival.add(variant, worst_of_seeds(first, others, survival.cluster.imported.failure_kind(variant)))
-        results = [run.result for run in self._runs]
-        return FindingsOutput(study=self.study, survival=survival, as_json=self.as_json, verbose=True, results=results)
+    def amended(self, answer: Answer) -> Answer:
+        return answer if self._findings is None or self._imported.limits else self._findings.with_findings(answer)
+
+    def _findings_so_far(self) -> FindingsOutput:
+        order = {plan.variant: index for index, plan in enumerate(self.study.plans)}
+        runs = sorted(self._runs, key=lambda run: (order[run.result.variant], run.result.seed))
+        self._survival.add_worst((run.result.variant, run.observation) for run in runs if run.observation)
+        verbose, results = self.verbose or self.shows_findings, [run.result for run in runs]
+        return FindingsOutput(study=self.study, survival=self._survival, verbose=verbose, results=results)
 
 
 def _unexpected(result: RunResult) -> set[tuple[str, str]]:

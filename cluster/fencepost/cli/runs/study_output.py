@@ -104,7 +104,7 @@ class FailuresOutput(StudyOutput):
 
     def add(self, outcome: Outcome, launched: Launched | None) -> None:
         if self.as_json:
-            print_json(outcome, launched)
+            self.print_json(outcome, launched)
         else:
             self._announce(outcome)
         self._done += 1
@@ -112,6 +112,10 @@ class FailuresOutput(StudyOutput):
         ends_part = done * _LOGGED_PARTS // total > (done - 1) * _LOGGED_PARTS // total
         if ends_part and _LOGGED_PARTS < done < total and not sys.stderr.isatty():
             typer.echo(f"{done} of {total} runs", err=True)
+
+    def print_json(self, outcome: Outcome, launched: Launched | None) -> None:
+        """Print a run for `--json`."""
+        print_json(outcome, launched)
 
     def _announce(self, outcome: Outcome) -> None:
         broken = {check.id: check.explanation for check in outcome.checks if check.has_failed and check.explanation}

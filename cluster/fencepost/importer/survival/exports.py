@@ -80,7 +80,6 @@ def findings_json(results: SurvivalResults, findings: Sequence[Finding]) -> dict
             for name in results.cluster.topics
         },
         "unknown": results.cluster.imported.unknown,
-        "worse_seeds": results.worse_seeds,
     }
 
 

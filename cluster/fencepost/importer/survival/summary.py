@@ -130,26 +130,18 @@ def summarize(results: SurvivalResults, findings: Sequence[Finding]) -> Summary:
             f"No reassignment is planned for {_topics(len(unplanned))}, because the input lacks the ID of a broker. "
             "Import the server.properties of each broker too."
         )
-    remarks += _seed_remarks(results)
+    if (seeds := min((len(column.observation.seeds) for column in results.columns), default=1)) > 1:
+        remarks.append(f"Each effect and outage is the worst of {seeds} seeds, whose timers have different phases.")
     if not results.cluster.imported.limits:
         remarks.append(f"{ONLY_CRASHES}.")
     if results.missing:
-        remarks.append(f"{count(len(results.missing), 'other failure')} did not run. --all-variants runs them all.")
+        remarks.append(f"{count(len(results.missing), 'other failure')} did not run.")
     paragraphs = [*_quorum_paragraph(results), *(_paragraph(results, finding) for finding in findings)]
     unknown_in_harm = [name for finding in findings for name in unknowns.of_finding(results, finding)]
     if results.without_quorum:
         unknown_in_harm += unknowns.of_quorum(results)
     headline, unknown = _headline(results, unknown_in_harm)
     return Summary(headline, unknowns.commands(unknown), paragraphs, remarks, _caveats(results))
-
-
-def _seed_remarks(results: SurvivalResults) -> Iterator[str]:
-    seeds = min((column.observation.seeds for column in results.columns), default=1)
-    if seeds > 1:
-        yield f"Each effect and outage is the worst of {seeds} seeds, whose timers have different phases."
-    for variant, seed in results.worse_seeds.items():
-        options = f"--variant {variant} --seed {seed}" if variant else f"--seed {seed}"
-        yield f"{variant or 'The failure'} went worse with another seed. To see that run, use {options}."
 
 
 def _caveats(results: SurvivalResults) -> dict[str, list[str]]:

@@ -150,9 +150,7 @@ def try_document(
     if execution is not None:
         return _trial_of(plan, seed, review, run_in("local", replace(plan, execution=execution), seed, replay))
     began_s, summarize = time.perf_counter(), partial(_trial_of, plan, seed, review)
-    outcome = run_trial(
-        plan, seed, summarize, replay=replay, is_hashing=is_hashing, narrated=narrated, repeats_import=True
-    )
+    outcome = run_trial(plan, seed, summarize, replay=replay, is_hashing=is_hashing, narrated=narrated)
     if not isinstance(outcome, Crash):
         return outcome
     if isinstance(error := outcome.error, ScenarioError):

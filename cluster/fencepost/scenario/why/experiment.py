@@ -156,7 +156,7 @@ def require_simulation(plan: Plan, backends: Sequence[str] = ("sim",)) -> None:
 def observe(document: Document, seed: int) -> Observed:
     """Run a scenario in the simulator."""
     plan = make_plan(document)
-    outcome = run_trial(plan, seed, partial(_observed, plan), repeats_import=True)
+    outcome = run_trial(plan, seed, partial(_observed, plan))
     return Observed(Figures(), error=f"seed {seed}: {outcome.text}") if isinstance(outcome, Crash) else outcome
 
 

@@ -19,7 +19,9 @@ FAILURE_STEP = "failure"
 NO_FAILURE = "no-failure"
 UNDER = "under"
 
-Victim = Literal["nothing", "broker", "all-brokers", "controller", "zone", "member", "deployment", "all-clients"]
+Victim = Literal[
+    "nothing", "broker", "all-brokers", "controller", "zone", "member", "deployment", "all-clients", "all-nodes", "disk"
+]
 
 
 @dataclass(frozen=True)
@@ -32,8 +34,8 @@ class Kind:
     """The step's other keys."""
     argument: str = ""
     """The verb's argument, if that is more than the victim, which replaces the braces."""
-    numbers: Mapping[str, str] = field(default_factory=dict)
-    """The durations that a user may change, with their defaults. Each is a key of the step too."""
+    numbers: Mapping[str, str | None] = field(default_factory=dict)
+    """The durations that a user may change, with their defaults, if any. Each is a key of the step too."""
     step_keys: Mapping[str, str] = field(default_factory=dict)
     """The step's key for each number that has another name there."""
     description: str = ""
@@ -45,9 +47,15 @@ class Kind:
     is_in_all: bool = True
 
 
+_MAY_RETURN: Mapping[str, Any] = {
+    "numbers": {"down": None},
+    "step_keys": {"down": "for"},
+    "description": "How long it stays down. By default, it does not come back.",
+}
+
 KINDS: Mapping[str, Kind] = {
     NO_FAILURE: Kind("nothing", "", is_in_all=False),
-    "broker-crash": Kind("broker", "kill", has_lagging_cases=True, has_aimed_cases=True),
+    "broker-crash": Kind("broker", "kill", has_lagging_cases=True, has_aimed_cases=True, **_MAY_RETURN),
     "broker-silent": Kind("broker", "isolate", has_aimed_cases=True),
     "broker-pause": Kind("broker", "pause", numbers={"for": "5s"}, description="How long a broker is frozen."),
     "slow-disk": Kind(
@@ -64,9 +72,9 @@ KINDS: Mapping[str, Kind] = {
         numbers={"down": "2s"},
         description="How long each broker stays down.",
     ),
-    "controller-crash": Kind("controller", "kill"),
+    "controller-crash": Kind("controller", "kill", **_MAY_RETURN),
     "controller-silent": Kind("controller", "isolate"),
-    "zone-crash": Kind("zone", "kill", has_lagging_cases=True, has_aimed_cases=True),
+    "zone-crash": Kind("zone", "kill", has_lagging_cases=True, has_aimed_cases=True, **_MAY_RETURN),
     "zone-silent": Kind("zone", "isolate", has_aimed_cases=True),
     "consumer-crash": Kind(
         "member",
@@ -90,6 +98,15 @@ KINDS: Mapping[str, Kind] = {
     "client-cut": Kind(
         "all-clients", "isolate", numbers={"for": "10s"}, description="How long the clients are cut off."
     ),
+    "power-loss": Kind(
+        "all-nodes",
+        "power-off",
+        numbers={"down": "2s"},
+        step_keys={"down": "for"},
+        description="How long the nodes have no power.",
+        is_in_all=False,
+    ),
+    "disk-loss": Kind("disk", "disk-error", is_in_all=False),
 }
 
 if TYPE_CHECKING:
@@ -98,6 +115,7 @@ else:
     StandardKind = Literal[tuple(KINDS)]
 
 _ALL = "all"
+_KindOrAll = StandardKind | Literal["all"]
 _LENGTH_US_MAX = 600_000_000
 
 
@@ -122,6 +140,9 @@ def _listed_kinds(given: object, remedy: str = "write a list of kinds, such as [
 
 def _kinds_or_all(given: object) -> Sequence[str] | None:
     remedy = "write all, or a list of kinds such as [broker-crash, deploy]"
+    if isinstance(given, list) and _ALL in given:
+        further = [name for name in given if name != _ALL]
+        return [_ALL, *_listed_kinds(further)] if further else None
     return None if given == _ALL else _listed_kinds(given, remedy)
 
 
@@ -134,15 +155,25 @@ class Failures(Strict):
     """The keys of `failures`. The model that validates them adds the numbers of each kind."""
 
     kinds: Annotated[
-        list[StandardKind] | None,
-        BeforeValidator(_kinds_or_all, json_schema_input_type=Literal["all"] | list[StandardKind]),
+        list[_KindOrAll] | None,
+        BeforeValidator(_kinds_or_all, json_schema_input_type=Literal["all"] | list[_KindOrAll]),
     ] = Field(default=None, description="By default, all that apply.")
     at: _Length | None = Field(default=None, description="By default, soon after the clients have started.")
+
+    @property
+    def is_all(self) -> bool:
+        """Whether it has the kinds of `all` that apply."""
+        return self.kinds is None or _ALL in self.kinds
+
+    @property
+    def named_kinds(self) -> set[str]:
+        """The kinds that it names itself, each of which must apply."""
+        return set(self.kinds or ()) - {_ALL}
 
     def numbers_us(self, kind: str) -> dict[str, int]:
         """Return the numbers of a kind, by their keys in its step."""
         numbers = getattr(self, _attribute(kind)).model_dump(by_alias=True) if KINDS[kind].numbers else {}
-        return {KINDS[kind].step_keys.get(key, key): time_us for key, time_us in numbers.items()}
+        return {KINDS[kind].step_keys.get(key, key): time_us for key, time_us in numbers.items() if time_us}
 
 
 def _attribute(key: str) -> str:
@@ -150,7 +181,10 @@ def _attribute(key: str) -> str:
 
 
 def _numbers_field(name: str, kind: Kind) -> Any:
-    fields: dict[str, Any] = {_attribute(key): (_Length, parse_duration_us(text)) for key, text in kind.numbers.items()}
+    fields: dict[str, Any] = {
+        _attribute(key): (_Length | None, None) if text is None else (_Length, parse_duration_us(text))
+        for key, text in kind.numbers.items()
+    }
     model = create_model(name.title().replace("-", ""), __base__=Strict, __doc__=kind.description, **fields)
     return model, Field(default_factory=model)
 
@@ -166,16 +200,11 @@ else:
     )
 
 
-def default_numbers_us(kind: str) -> dict[str, int]:
-    """Return the numbers of a kind if a scenario states none."""
-    return _WithNumbers().numbers_us(kind)
-
-
 def as_mapping(given: Any) -> Any:
     """Return the value of `failures` in its long form."""
     return given if isinstance(given, dict | Failures) else {"kinds": given}
 
 
 FailuresKey = Annotated[
-    _WithNumbers, BeforeValidator(as_mapping, json_schema_input_type=Literal["all"] | list[StandardKind] | _WithNumbers)
+    _WithNumbers, BeforeValidator(as_mapping, json_schema_input_type=Literal["all"] | list[_KindOrAll] | _WithNumbers)
 ]

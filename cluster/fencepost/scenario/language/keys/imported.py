@@ -29,6 +29,10 @@ UnknownValue = Literal[
 ONLY_FAILURE = ""
 """The key in `failures` of a scenario without variants, such as that of a saved run."""
 
+DURABLE = "durable"
+"""The ID of the check that every import has."""
+
+_KINDS_WITH_FURTHER_CASES = ("broker-crash-", "zone-crash-")
 _ROW = re.compile(r"\s*(?:[\w.-]+(?:\s+\d+(?:,\d+)*)+\s*)?", re.ASCII)
 
 
@@ -59,8 +63,9 @@ class Imported(Strict):
         default_factory=list,
         description="The topics that need not survive a failure, or `controllers`.",
     )
-    failures: dict[str, FailureKind] = Field(default_factory=dict, description="What fails in each variant.")
+    failures: dict[str, FailureKind] = Field(default_factory=dict, description="The cases that the findings report.")
     fixes: list[str] = Field(default_factory=list, description="The variants that repeat a failure with the cures.")
+    ephemeral: list[str] = Field(default_factory=list, description="The nodes that lose their storage when they stop.")
     limits: dict[str, str] = Field(
         default_factory=dict, description="The producer or group:NAME of each check that limits a wait."
     )
@@ -77,8 +82,15 @@ class Imported(Strict):
     topics: list[RealTopics] = Field(default_factory=list)
 
     def failure_key(self, variant: str | None) -> str:
-        """Return the key that a run has in `failures`, if it is one of them."""
-        return ONLY_FAILURE if ONLY_FAILURE in self.failures else variant or ONLY_FAILURE
+        """Return the key that a run has in `failures`, if it is one of them.
+
+        A further case of the same loss, such as `broker-crash-b1-lagging`, has the key of the plain one.
+        """
+        if ONLY_FAILURE in self.failures or not variant:
+            return ONLY_FAILURE
+        if variant in self.failures or not variant.startswith(_KINDS_WITH_FURTHER_CASES):
+            return variant
+        return max((key for key in self.failures if variant.startswith(f"{key}-")), key=len, default=variant)
 
     def failure_kind(self, variant: str | None) -> FailureKind | None:
         """Return what fails in a run, or None if it is not one of the `failures`."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import product
 from math import ceil
 from typing import Any
 
@@ -22,6 +23,7 @@ from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS, NO_FA
 from fencepost.scenario.language.keys.scenario import SETTLED, check_schema
 from fencepost.scenario.language.planning import failure_targets as targets
 from fencepost.scenario.language.planning import failure_windows as windows
+from fencepost.scenario.language.planning import imported_cases
 from fencepost.scenario.language.planning.failure_documents import without_failure, without_under
 from fencepost.scenario.language.planning.failure_own_steps import started_clients
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
@@ -60,11 +62,12 @@ class FailureCase:
     """What the case assumes, for the result."""
     is_spare: bool = False
     """Whether followers lag behind writers that all have acks=all."""
+    verdicts: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def variant(self) -> Document:
         """Its entry in `variants`."""
-        return {"failure": self.kind, "patch": self.patch}
+        return {"failure": self.kind, "patch": self.patch} | ({"verdicts": {**self.verdicts}} if self.verdicts else {})
 
 
 @dataclass(frozen=True)
@@ -114,14 +117,9 @@ def lag_step(crash_us: int, lag_us: int = LAG_US, link: str = _ALL_LINKS) -> Ste
     return {"id": "followers-lag", "hold": link, "apis": ["Fetch"], **times}
 
 
-def kind_options(kind: StandardKind, numbers_us: Mapping[str, int]) -> Step:
+def _kind_options(kind: StandardKind, numbers_us: Mapping[str, int]) -> Step:
     """Return the keys of a kind's step, apart from its verb."""
     return {key: time_text(time_us) for key, time_us in numbers_us.items()} | dict(KINDS[kind].options)
-
-
-def outage_us(configs: Configs) -> int:
-    """Return how long the loss of nodes can cause new waits: a controller fails over, and then fences a broker."""
-    return 2 * configs.integer("broker.session.timeout.ms") * 1000 + 2 * US_PER_SECOND
 
 
 def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailures:
@@ -139,15 +137,15 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
     generator = _Generator(plan, wanted, document, under)
     generator.require_started_clients()
     generator.require_load()
-    chosen = set(wanted.kinds or (name for name, kind in KINDS.items() if kind.is_in_all))
+    chosen = wanted.named_kinds | {name for name, kind in KINDS.items() if kind.is_in_all and wanted.is_all}
     chosen.update(NO_FAILURE for kinds in under.values() if NO_FAILURE in kinds)
     left_out = {kind: reason for kind in KINDS if kind in chosen and (reason := generator.obstacle(kind))}
-    if wanted.kinds is not None and left_out:
-        raise ScenarioError([f"failures: {kind} does not apply: {reason}" for kind, reason in left_out.items()])
+    if needed := [kind for kind in left_out if kind in wanted.named_kinds]:
+        raise ScenarioError([f"failures: {kind} does not apply: {left_out[kind]}" for kind in needed])
     _require_tried(under, chosen, left_out)
     cases = [case for kind in KINDS if kind in chosen and kind not in left_out for case in generator.cases(kind)]
     spare = [case for case in cases if case.is_spare]
-    return StandardFailures([case for case in cases if case not in spare], left_out, spare, wanted.kinds is None, under)
+    return StandardFailures([case for case in cases if case not in spare], left_out, spare, wanted.is_all, under)
 
 
 def _require_tried(under: Mapping[str, Sequence[str]], chosen: Collection[str], left_out: Mapping[str, str]) -> None:
@@ -220,6 +218,8 @@ class _Generator:
             )
         if not self._clients and (victim == "all-clients" or KINDS[kind].verb == "blackhole"):
             return "the scenario has no client"
+        if victim == "disk" and not self._plan.cluster.log_dirs.has_several:
+            return "the brokers have only one directory in log.dirs"
         if victim == "deployment" and not targets.deployments(self._plan):
             return "no client is in a group"
         if victim == "member" and not targets.group_members(self._plan):
@@ -233,9 +233,13 @@ class _Generator:
         failures = list(self._failures(kind))
         if KINDS[kind].has_lagging_cases:
             failures += list(self._lagging(kind, failures))
-        if KINDS[kind].has_aimed_cases:
+        is_brief = imported_cases.asks_only_for_findings(self._plan, kind)
+        if KINDS[kind].has_aimed_cases and not is_brief:
             failures += self._aimed(kind)
-        return [self._case(kind, failure) for failure in failures]
+        cases = [self._case(kind, failure) for failure in failures]
+        if is_brief and KINDS[kind].victim == "disk":  # no source says which replicas a real disk has, so one suffices
+            return [case for case in cases if imported_cases.is_reported(self._plan, case.name)] or cases
+        return cases
 
     def _aimed(self, kind: StandardKind) -> Iterator[_Failure]:
         plan, verb = self._plan, KINDS[kind].verb
@@ -293,18 +297,26 @@ class _Generator:
 
     def _step(self, kind: StandardKind, selector: str | list[str]) -> Step:
         argument = KINDS[kind].argument.format(selector) or selector
-        return {KINDS[kind].verb: argument, **kind_options(kind, self._wanted.numbers_us(kind))}
+        return {KINDS[kind].verb: argument, **_kind_options(kind, self._wanted.numbers_us(kind))}
 
     def _failure_of(self, kind: StandardKind, target: Target) -> _Failure:
         return _Failure(target.name, self._step(kind, target.selector), self._wanted.numbers_us(kind).get("for", 0))
 
     def _failures(self, kind: StandardKind) -> Iterator[_Failure]:
         plan, numbers_us = self._plan, self._wanted.numbers_us(kind)
+        of_import = imported_cases.targets(plan, kind)
         match KINDS[kind].victim:
             case "broker":
-                yield from (self._failure_of(kind, target) for target in self._brokers)
+                yield from (self._failure_of(kind, target) for target in of_import or self._brokers)
+            case "disk":
+                for target, (number, path) in product(
+                    of_import or self._brokers, enumerate(plan.cluster.log_dirs.paths, 1)
+                ):
+                    yield _Failure(f"{target.name}-{number}", self._step(kind, target.selector) | {"directory": path})
             case "controller":
-                yield self._failure_of(kind, Target("", "active-controller"))
+                yield from (self._failure_of(kind, target) for target in of_import or [Target("", "active-controller")])
+            case "all-nodes":
+                yield self._failure_of(kind, Target("", "nodes"))
             case "all-clients":
                 yield self._failure_of(kind, Target("", "clients"))
             case "zone":
@@ -324,7 +336,7 @@ class _Generator:
         further = []
         if zone.clients and is_silent:  # they are cut off by then, so nobody sees their connections close
             further = [{"id": "lost-clients", "after": FAILURE_STEP, "kill": list(zone.clients), "lost": True}]
-        elif zone.clients:
+        elif zone.clients and "for" not in action:
             action["lost"] = True
         note = ""
         if zone.survivors:
@@ -334,7 +346,7 @@ class _Generator:
             action["note"] = note
         strays = targets.racks_without_nodes(self._plan).items()
         notes = [note, *(f"Rack {rack} of {listed(names)} has no node." for rack, names in strays)]
-        return _Failure(zone.name, action, further_steps=further, notes=notes)
+        return _Failure(zone.name, action, self._wanted.numbers_us(kind).get("for", 0), further, notes=notes)
 
     def _deployment(self, kind: StandardKind, name: str, count: int) -> _Failure:
         at_once = ceil(count * _KUBERNETES_SHARE) + int(count * _KUBERNETES_SHARE)
@@ -355,6 +367,7 @@ class _Generator:
             steps[:1] = self._window_steps(failure.action, failure.window, at_us)
         sparse = {} if failure.window else self._sparse
         steps += (_first_records(name, records, steps[0]["id"]) for name, records in sparse.items())
+        steps = imported_cases.with_erased_storage(self._plan, steps)
         patch = {"duration": SETTLED, "steps": {step["id"]: step for step in (*steps, *self._least_duration())}}
         patch |= failure.changes
         patch |= self._unless_stated({"step-jitter": time_text(_JITTER_US), **_EVERY_CASE})
@@ -370,7 +383,8 @@ class _Generator:
         if sparse:
             notes.append(f"So that no failure falls between two records, {listed(list(sparse))} sent some as it began.")
         is_spare = failure.lags and not self._has_weak_acks(failure)
-        return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare)
+        verdicts = imported_cases.verdicts(self._plan, kind, checks)
+        return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare, verdicts)
 
     def _window_steps(self, action: Step, window: Window, at_us: int) -> list[Step]:
         """Return the steps of a failure that waits for a window. An idle target has none, and fails all the same."""
@@ -410,7 +424,8 @@ class _Generator:
         return {key: value for key, value in defaults.items() if key not in self._document}
 
     def _checks_under(self, kind: StandardKind) -> list[PlannedCheck]:
-        return [check for check in self._plan.checks if kind in self._under.get(check.id, [kind])]
+        checks = (check for check in self._plan.checks if kind in self._under.get(check.id, [kind]))
+        return [check for check in checks if not imported_cases.is_exempt(self._plan, kind, check)]
 
     def _with_only(self, checks: Sequence[PlannedCheck]) -> Document:
         """Return the patch that removes all other checks. A case is an ordinary scenario, so it has no `under`."""

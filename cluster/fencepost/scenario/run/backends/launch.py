@@ -43,7 +43,6 @@ from fencepost.scenario.run.phases.external_programs import launcher_of
 from fencepost.scenario.run.phases.lab import Lab
 from fencepost.scenario.run.phases.overtime import SIMULATED_S_MAX
 from fencepost.scenario.run.phases.runner import ModelListener, Recorder, Run, record_plan, run_plan
-from fencepost.scenario.run.survival.repeats import further_seeds
 from fencepost.scenario.workloads.libraries import library_of
 from fencepost.server.restart_times import RECOVERY_RATE, SHUTDOWN_TIME, STARTUP_TIME
 
@@ -158,7 +157,6 @@ def run_in_simulation(
     on_simulation: Callable[[Simulation], None] | None = None,
     measures_waits: bool = True,
     narrated: Collection[str] = RUN_VERDICTS,
-    repeats_import: bool = True,
 ) -> Run:
     """Run in virtual time. `on_event` receives each trace event, and `on_message` each network message.
 
@@ -166,8 +164,6 @@ def run_in_simulation(
 
     If something waits at the duration, the run goes into overtime. Without `measures_waits`, it does so only for an
     open check. Only a result whose verdict is in `narrated` has a story and a near miss.
-
-    An imported failure is first simulated with further seeds. A caller with its own seeds turns `repeats_import` off.
 
     The trace hash, which is used to compare runs, costs about 5 % of the time; `is_hashing=False` skips it. Raises the
     simulation's errors: a node crashed by a bug, a deadlock or a livelock.
@@ -191,12 +187,8 @@ def run_in_simulation(
             has_overtime=True,
             measures_waits=measures_waits,
             narrated=narrated,
-            other_seeds=other_seeds,
         )
 
-    repeat = partial(run_in_simulation, plan, replay="", is_hashing=False, narrated=(), repeats_import=False)
-    seeds = further_seeds(plan, seed) if repeats_import else ()
-    other_seeds = [seen for other in seeds if (seen := repeat(seed=other).observation)]
     _import_simulated_code(plan)  # import time is not part of the run
     began_s = time.perf_counter()
     simulated = _simulate(main, plan, seed, is_hashing=is_hashing)

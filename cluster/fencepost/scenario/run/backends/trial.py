@@ -57,14 +57,9 @@ def run_trial(
     replay: str = "",
     is_hashing: bool = False,
     narrated: Collection[str] = (),
-    repeats_import: bool = False,
 ) -> _Summary | Crash:
     """Simulate a plan, and return what `summarize` keeps of the run. The options are those of `run_in_simulation`."""
     try:
-        return summarize(
-            run_in_simulation(
-                plan, seed, replay, is_hashing=is_hashing, narrated=narrated, repeats_import=repeats_import
-            )
-        )
+        return summarize(run_in_simulation(plan, seed, replay, is_hashing=is_hashing, narrated=narrated))
     except Exception as error:  # noqa: BLE001 - every caller reports it
         return Crash(error)

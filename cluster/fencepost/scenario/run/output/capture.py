@@ -97,5 +97,5 @@ def capture_with_hash(plan: Plan, seed: int, *, finds_harm: bool, is_hashing: bo
     if not finds_harm:
         trace, trace_hash = record_in_simulation(plan, seed, store.attach, is_hashing=is_hashing)
         return Conversation(trace, store), trace_hash
-    run = run_in_simulation(plan, seed, "", on_simulation=store.attach, is_hashing=is_hashing, repeats_import=False)
+    run = run_in_simulation(plan, seed, "", on_simulation=store.attach, is_hashing=is_hashing)
     return Conversation(run.trace, store, accounts=run.result.accounts), run.result.trace_hash or ""

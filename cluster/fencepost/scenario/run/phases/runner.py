@@ -66,7 +66,6 @@ from fencepost.scenario.run.phases.schedule import Schedule
 from fencepost.scenario.run.phases.settling import Settling
 from fencepost.scenario.run.phases.stalls import Stall, intended_cause
 from fencepost.scenario.run.survival.observation import Observation, observe
-from fencepost.scenario.run.survival.repeats import worst_of_seeds
 from fencepost.scenario.run.survival.verdict import check_survival
 from fencepost.scenario.workloads.base import WIND_DOWN_S
 from fencepost.scenario.workloads.clients import Workloads
@@ -114,20 +113,18 @@ async def run_plan(
     has_overtime: bool = False,
     measures_waits: bool = True,
     narrated: Collection[str] = RUN_VERDICTS,
-    other_seeds: Sequence[Observation] = (),
 ) -> Run:
     """Run a plan on a target that has not been started, and always close the target.
 
     With a `recorder`, the checks are evaluated afterwards, because events may arrive late or never.
     A simulation gets overtime only with `has_overtime`. Without `measures_waits`, it then needs an open check.
-    An imported cluster survives only if it also did with the `other_seeds`.
     Raises LabError if the cluster cannot be started or a fault cannot be injected.
     """
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
         runner = _Runner(plan, target, seed, replay)
         runner.has_overtime &= has_overtime or target.kind != "sim"
-        runner.measures_waits, runner.narrated, runner.other_seeds = measures_waits, narrated, other_seeds
+        runner.measures_waits, runner.narrated = measures_waits, narrated
         stack.push_async_callback(runner.close)
         if on_model is not None:
             on_model(runner.model)
@@ -172,7 +169,6 @@ class _Runner:
         self.stalls: list[RunnerStall] = []
         self.has_overtime, self.measures_waits = may_have_overtime(plan), True
         self.narrated: Collection[str] = RUN_VERDICTS
-        self.other_seeds: Sequence[Observation] = ()
         self._observation: Observation | None = None
         self._attached_us = 0
         self._awaited_timers: Mapping[str, str] = {}
@@ -392,8 +388,7 @@ class _Runner:
         plan, imported = self._plan, self._plan.scenario.imported
         if imported is None or plan.script is not None:
             return None
-        kind = imported.failure_kind(plan.variant)
-        return worst_of_seeds(observe(plan, result, self._observer.trace, kind), self.other_seeds, kind)
+        return observe(plan, result, self._observer.trace, imported.failure_kind(plan.variant))
 
     def _phase(self, name: str) -> None:
         self._target.emit(LAB, PhaseBegan(name))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
@@ -55,15 +55,11 @@ class SurvivalResults:
         self.columns: list[Column] = []
         self.fixes: dict[str, bool] = {}
         """For each failure that was repeated with the fixes, whether all simulated topics survived."""
-        self.worse_seeds: dict[str, int] = {}
-        """By variant, a seed whose run went worse than the one that is shown."""
         self.has_unsafe_acks = any(str(client.acks) in ("0", "1") for client in plan.clients.values())
 
     def add(self, variant: str | None, seen: Observation) -> Column | None:
         """Add a run, and return its column if it is one of the failures."""
         variant = self.cluster.imported.failure_key(variant)
-        if seen.worse_seed is not None:
-            self.worse_seeds[variant] = seen.worse_seed
         if variant in self.cluster.imported.fixes:
             impacts = (impact for own in seen.by_topic.values() for impact in own)
             name = failure_name(self.cluster, variant.removeprefix("fixed-"), seen.hits)
@@ -73,6 +69,16 @@ class SurvivalResults:
         columns = columns_of(self.cluster, variant, seen)
         self.columns += columns
         return columns[0]
+
+    def add_worst(self, runs: Iterable[tuple[str | None, Observation]]) -> None:
+        """Add the runs of some variants. Each failure gets the worst of its cases and seeds."""
+        by_failure: dict[tuple[str, frozenset[tuple[str, str]]], Observation] = {}
+        for variant, seen in runs:
+            # An edited step can select another node on another seed, which is another failure.
+            key = self.cluster.imported.failure_key(variant), frozenset(seen.hits.items())
+            by_failure[key] = by_failure[key].with_worst_of(seen) if key in by_failure else seen
+        for (failure, _), seen in by_failure.items():
+            self.add(failure, seen)
 
     @property
     def missing(self) -> list[str]:

@@ -10,7 +10,6 @@ from typing import Literal, NamedTuple, get_args
 from fencepost.analysis.outages.outage import CLIENT_KINDS, Outage
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.run_clock import RunClock
-from fencepost.analysis.verdicts import FAIL
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.base.trace.events import StepEnded, StepFired, Traced
 from fencepost.base.trace.selection import select
@@ -79,16 +78,22 @@ class Observation:
     has_lost_quorum: bool
     has_stalled_clients: bool
     """Whether a client had not recovered when the failure ended, although its partitions had."""
-    seed: int = 0
-    unexpected_checks: frozenset[str] = frozenset()
-    has_failed: bool = False
-    """Whether the scenario's own checks fail the run of `seed`."""
-    seeds: int = 1
-    """The number of runs that it combines."""
-    has_failed_seed: bool = False
-    """Whether a check failed with a later seed, but not with the first."""
-    worse_seed: int | None = None
-    """A further seed that showed a harm or failed a check that the first did not."""
+    seeds: frozenset[int] = frozenset()
+    """Those of the runs that it combines."""
+
+    def with_worst_of(self, other: Observation) -> Observation:
+        """Return the worst that this and another run of the same failure did to each partition."""
+        return Observation(
+            self.hits,
+            {
+                topic: list(map(worst, zip(own, other.by_topic[topic], strict=True)))
+                for topic, own in self.by_topic.items()
+            },
+            {key: worst([impact, other.by_class[key]]) for key, impact in self.by_class.items()},
+            self.has_lost_quorum or other.has_lost_quorum,
+            self.has_stalled_clients or other.has_stalled_clients,
+            self.seeds | other.seeds,
+        )
 
 
 def observe(plan: Plan, result: RunResult, trace: Sequence[Traced], kind: FailureKind | None) -> Observation:
@@ -99,7 +104,8 @@ def observe(plan: Plan, result: RunResult, trace: Sequence[Traced], kind: Failur
         for fired in select(trace, StepFired)
         if kind_of(fired.event.action).interrupts_process or kind_of(fired.event.action).group == "disk"
     }
-    hits = {target: step.action for step in steps.values() for target in step.targets}
+    nodes = set(plan.cluster.node_names)  # a zone takes its clients with it
+    hits = {target: step.action for step in steps.values() for target in step.targets if target in nodes}
     # In a restart or a power loss, nodes return at once. Only an outage that outlasts them is a finding.
     ends = (
         []
@@ -151,9 +157,7 @@ def observe(plan: Plan, result: RunResult, trace: Sequence[Traced], kind: Failur
         has_stalled_clients=any(
             outage.kind in CLIENT_KINDS and down.isdisjoint(outage.partitions) for outage in lasting
         ),
-        seed=result.seed,
-        unexpected_checks=frozenset(check.id for check in result.checks if not check.is_as_expected),
-        has_failed=result.verdict == FAIL.run,
+        seeds=frozenset([result.seed]),
     )
 
 

@@ -22,12 +22,8 @@ def check_survival(plan: Plan, seen: Observation) -> CheckResult | None:
     """Return a violated check if the findings about a run fail it. Raises ScenarioError."""
     survival = SurvivalResults(plan)
     survival.add(plan.variant, seen)
-    violations = []
-    if names := survival.unaccepted(survival.findings_without_fixes()):
-        violations.append(outage_text(names))
-    if seen.has_failed_seed:
-        violations.append("a check of this failure was violated with another seed.")
-    if not violations:
+    names = survival.unaccepted(survival.findings_without_fixes())
+    if not names:
         return None
     return CheckResult(
         SURVIVAL_CHECK,
@@ -35,8 +31,8 @@ def check_survival(plan: Plan, seen: Observation) -> CheckResult | None:
         statement="everything outside imported/accepted-outages survives",
         outcome="violated",
         expected="holds",
-        violations=tuple(violations),
-        violation_count=len(violations),
+        violations=(outage_text(names),),
+        violation_count=1,
         may_limit_outage=True,
     )
 
