@@ -66,6 +66,13 @@ def test_member_that_is_nearly_always_busy_keeps_up():
 
 
 @pytest.mark.thorough
+def test_backlog_that_shrinks_slowly_after_a_stall_has_a_bound():
+    steps = [{"at": "2s", "hold": "worker -> brokers", "apis": ["Fetch"], "count": 2, "for": "25s"}]
+    result = result_of(steps=steps, clients={"worker": {"work": "850ms", "config": {"max.poll.records": 10}}})
+    assert result.verdict == "as-expected" and result.healing_s > 100
+
+
+@pytest.mark.thorough
 def test_client_without_progress_fails_any_limit_after_its_timeouts():
     result = result_of(
         steps=[{"at": "2s", "isolate": "shop"}],
@@ -84,7 +91,7 @@ def test_limit_on_the_lag_of_a_group_that_cannot_commit_fails():
         expect=[{"always": "lag(group:billing) < 5000"}],
         clients={"shop": {"acks": 1}},
     )
-    assert result.checks[0].outcome != "holds"
+    assert result.checks[0].outcome == "violated" and "billing cannot commit" in result.checks[0].detail
 
 
 @pytest.mark.thorough

@@ -134,23 +134,24 @@ def _constructed(text: str) -> Any:
 def read_document(text: str) -> Document:
     """Read a scenario. Top-level keys with a null value are dropped, and each step and check gets an ID.
 
+    A null `failures` stays, and is rejected later: the run would pass without having tried anything.
     Raises ScenarioError if the text is not a mapping, or is invalid YAML (with the line number).
     """
     if not _SCENARIO_KEY.search(text) and (key := _DEPLOYMENT_KEY.search(text)):
         kind = "a Compose file" if key[1] == "services" else "a Kubernetes manifest"
         raise ScenarioError([f"this is {kind}, not a scenario. Convert it: fencepost import FILE > dev.yaml"])
-    return with_default_ids(read_mapping(text, "a scenario is a mapping that begins with lab: v2"))
+    return with_default_ids(read_mapping(text, "a scenario is a mapping that begins with lab: v2", kept="failures"))
 
 
-def read_mapping(text: str, otherwise: str) -> Document:
-    """Read a YAML mapping and drop its top-level keys with a null value.
+def read_mapping(text: str, otherwise: str, kept: str = "") -> Document:
+    """Read a YAML mapping and drop its top-level keys with a null value, except the key `kept`.
 
     Raises ScenarioError with the message `otherwise` if the text is not a mapping.
     """
     document = _constructed(text)
     if not isinstance(document, dict):
         raise ScenarioError([otherwise])
-    return {key: value for key, value in document.items() if value is not None}
+    return {key: value for key, value in document.items() if value is not None or key == kept}
 
 
 def _not_yaml(error: yaml.YAMLError, text: str) -> str:

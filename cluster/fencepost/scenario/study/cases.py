@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from fencepost.base.fault_catalogue import kind_of
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
-from fencepost.scenario.language.keys.failures import KINDS
+from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS
 from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan, standard_failures, with_failures
@@ -73,6 +73,10 @@ def choose_failures(
         lacking = _lacking([case.kind for case in cases if case.kind not in checked], backends)
         plans = [plan for plan in plans if plan.variant in own or by_name[plan.variant or ""].kind not in lacking]
         left_out.update(lacking.items())
+    if "kafka" in backends:
+        unseen = [plan.variant or "" for plan in plans if plan.variant in by_name and _waits_for_internals(plan)]
+        plans = [plan for plan in plans if plan.variant not in unseen]
+        left_out.update(dict.fromkeys(unseen, "kafka does not show that moment"))
     return ChosenFailures(plans, by_name, left_out, failures.under)
 
 
@@ -84,6 +88,10 @@ def plans_to_validate(document: Document) -> tuple[list[Plan], list[str]]:
     cases = {case.kind: case.name for case in standard_failures(document).cases}
     names = [None, *cases.values(), *check_schema(document).variants]
     return [make_plan(document, name) for name in dict.fromkeys(names)], list(cases)
+
+
+def _waits_for_internals(plan: Plan) -> bool:
+    return any(step.id == FAILURE_STEP and step.when and step.when.needs_insight for step in plan.steps)
 
 
 def _lacking(kinds: Sequence[str], backends: Sequence[str]) -> dict[str, str]:

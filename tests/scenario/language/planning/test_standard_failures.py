@@ -128,6 +128,14 @@ def test_kind_that_a_backend_lacks_is_left_out_of_all():
     assert choose_failures(EXAMPLE, None, (), ["kafka"]).left_out == {"slow-disk": "not available on kafka"}
 
 
+def test_case_whose_moment_kafka_does_not_show_is_left_out_there():
+    document = example(clients={"shop": {"library": "librdkafka"}}, failures=["broker-crash"])
+    assert choose_failures(document, None, (), ["sim"]).left_out == {}
+    chosen = choose_failures(document, None, (), ["kafka"])
+    assert list(chosen.left_out) == names(document, aimed=True) != []
+    assert [plan.variant for plan in chosen.plans] == names(document)
+
+
 @pytest.mark.parametrize(
     ("patch", "problem"),
     [
@@ -209,7 +217,7 @@ def test_rack_of_a_client_that_has_no_node_is_named():
 
 
 def test_failures_without_a_value_is_rejected():
-    assert "failures: it has no value" in problem_of(EXAMPLE | {"failures": None})
+    assert "failures: it has no value" in problem_of(read_document("{lab: v2, name: empty, failures: }"))
 
 
 def test_failure_waits_for_a_new_group_to_join_and_commit():

@@ -20,7 +20,8 @@ WINDOW_US = 20 * US_PER_SECOND
 _WINDOWS = 3
 _SAME_AGE_US = 100_000
 _SAME_COUNT = 2
-_BUSY_SHARE = 0.5
+_RECENT_US = 3 * US_PER_SECOND
+_RECENT_RECORDS = 5
 
 
 class Sample(NamedTuple):
@@ -35,8 +36,13 @@ class Sample(NamedTuple):
 class BacklogHistory:
     """The samples of one client since it fell behind."""
 
-    def __init__(self) -> None:
+    def __init__(self, began_us: int) -> None:
+        self.began_us = began_us
         self.samples: list[Sample] = []
+
+    def restart_trend(self) -> None:
+        """Forget the earlier samples, because the conditions under which they were taken have changed."""
+        del self.samples[:-1]
 
     def trend(self) -> Trend:
         """Compare the means of the last three windows. The trend of a backlog that shrinks is still unknown."""
@@ -70,8 +76,17 @@ class BacklogHistory:
         return [self.samples[first:end] for first, end in pairwise(edges)]
 
 
-def is_saturated(reader: Reader, member: str, work_us: int, now_us: int, span_us: int = WINDOW_US * _WINDOWS) -> bool:
-    """Whether a member was at work for most of a recent time, and its next record was always ready for it."""
+def may_be_saturated(reader: Reader, member: str, work_us: int, now_us: int) -> bool:
+    """Whether a busy member has not run out of records in the last few seconds."""
+    return _is_busy(reader, member, work_us, now_us, span_us=max(_RECENT_US, _RECENT_RECORDS * work_us), share=0.5)
+
+
+def is_saturated(reader: Reader, member: str, work_us: int, now_us: int) -> bool:
+    """Whether a member did little but work during the windows of a trend, so that no stall explains that trend."""
+    return _is_busy(reader, member, work_us, now_us, span_us=WINDOW_US * _WINDOWS, share=0.9)
+
+
+def _is_busy(reader: Reader, member: str, work_us: int, now_us: int, *, span_us: int, share: float) -> bool:
     if not work_us or member not in reader.progress:
         return False
     progress = reader.progress[member]
@@ -79,4 +94,4 @@ def is_saturated(reader: Reader, member: str, work_us: int, now_us: int, span_us
     recent = range(first, len(progress.times_us))
     has_idled = any(progress.ready_us[index] >= progress.times_us[index - 1] for index in recent)
     observed_us = min(span_us, now_us - progress.times_us[0])
-    return len(recent) * work_us >= _BUSY_SHARE * observed_us and not has_idled
+    return len(recent) * work_us >= share * observed_us and not has_idled

@@ -20,7 +20,7 @@ from dataclasses import replace
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
-from fencepost.analysis.outages.queries.trends import BacklogHistory, Sample, is_saturated
+from fencepost.analysis.outages.queries.trends import BacklogHistory, Sample, is_saturated, may_be_saturated
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, waiting_now
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
@@ -45,7 +45,6 @@ _POLL_S = 0.5
 _CALM_US = 3 * US_PER_SECOND
 """The longest of the usual heartbeat intervals, after which a member knows of a rebalance."""
 _REACTION_US = REACTION_S * US_PER_SECOND
-_RECORDS_PER_SPAN = 5
 _STABLE_STATES = ("Stable", "Empty", "Dead")
 
 _Client = ProducerWaits | Reader
@@ -88,7 +87,10 @@ class Settling:
                 continue
             behind = self._sample_backlogs()
             endless = {client: wait for client, wait in endless.items() if client in behind}
-            if self._is_changing() or self._awaits_backlogs(behind, endless):
+            if is_changing := self._is_changing():
+                for history in self._histories.values():
+                    history.restart_trend()
+            if is_changing or self._awaits_backlogs(behind, endless):
                 unsettled_us = self._now_us
         has_settled = self._now_us >= unsettled_us + _CALM_US
         without_bound = [*endless.values(), *(map(_never_ending, self._checked_lags()) if has_settled else ())]
@@ -215,7 +217,7 @@ class Settling:
             if is_behind:
                 behind.append(client)
                 self._behind_us[client] = self._now_us
-                self._histories.setdefault(client, BacklogHistory())
+                self._histories.setdefault(client, BacklogHistory(self._now_us))
             elif self._now_us >= self._behind_us.get(client, 0) + _CALM_US:
                 self._histories.pop(client, None)
             if client in self._histories:
@@ -226,21 +228,19 @@ class Settling:
         now_us = self._now_us
         if isinstance(client, Reader):
             waiting = self._outages.waiting_for(client, now_us)
-            is_behind = waiting.is_overdue or bool(self._saturated_members(client, is_recent=True))
+            is_behind = waiting.is_overdue or bool(self._members_that(may_be_saturated, client))
             return Sample(now_us, waiting.count, waiting.longest_us, _finished(client)), is_behind
         waits = client.current(now_us) if client.client.pending or client.unsent.has_more else []
         age_us = max((now_us - wait.began_us for wait in waits), default=0)
         return Sample(now_us, len(client.client.pending), age_us, _finished(client)), age_us >= client.expected_delay_us
 
-    def _saturated_members(self, reader: Reader, *, is_recent: bool = False) -> list[str]:
-        def is_busy(name: str) -> bool:
-            work_us = self._workloads.controls[name].client.work
-            if is_recent:
-                return is_saturated(reader, name, work_us, self._now_us, max(_CALM_US, _RECORDS_PER_SPAN * work_us))
-            return is_saturated(reader, name, work_us, self._now_us)
-
-        members = (name for name in reader.members if name in self._workloads.controls and self._is_running(name))
-        return sorted(filter(is_busy, members))
+    def _members_that(self, is_busy: Callable[[Reader, str, int, int], bool], reader: Reader) -> list[str]:
+        members = (own for name, own in self._workloads.controls.items() if name in reader.members)
+        return [
+            own.name
+            for own in members
+            if own.state == "running" and is_busy(reader, own.name, own.client.work, self._now_us)
+        ]
 
     def _awaits_backlogs(self, behind: Sequence[_Client], endless: dict[_Client, UnfinishedWait]) -> bool:
         """Whether a backlog is neither steady nor without a bound. Those without one are added to `endless`."""
@@ -258,8 +258,8 @@ class Settling:
         history, now_us = self._histories[client], self._now_us
         kind = client.kind if isinstance(client, Reader) else "producer"
         wait = UnfinishedWait(kind, client.name, Period(now_us, now_us), client.names)
-        busy = self._saturated_members(client) if isinstance(client, Reader) else []
-        if not busy and not self._has_outlasted_timeouts(wait, max(self._changed_us, history.samples[0].time_us)):
+        busy = self._members_that(is_saturated, client) if isinstance(client, Reader) else []
+        if not busy and not self._has_outlasted_timeouts(wait, max(self._changed_us, history.began_us)):
             return None
         subject = f"{kind} {shown(client.name)}"
         if is_stuck:
