@@ -13,6 +13,7 @@ from xml.etree import ElementTree
 import pytest
 from tests.scenario.study.sweep_runs import DOCUMENT, FAILURES, SHORT, Results, limit, outcome, planned
 
+from fencepost.analysis.report.check_findings import CheckFindings
 from fencepost.analysis.report.figures.definitions import LOST, WRITE_WAIT, Figure
 from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.measured_checks import MeasuredCheck
@@ -274,3 +275,11 @@ def test_all_variants_have_a_row_even_if_the_scenario_states_none(command, tmp_p
     (tmp_path / "short.yaml").write_text(SHORT.partition("variants:")[0])
     (row,) = csv.DictReader(io.StringIO(command("--all-variants", "--csv").stdout))
     assert (row["verdict"], bool(row["p50_ms"])) == ("as-expected", True)
+
+
+@pytest.mark.parametrize(("finished", "claims_all"), [(1, False), (2, True)])
+def test_page_says_that_every_check_holds_only_once_every_variant_has_run(finished, claims_all):
+    study = plan_study(StudyRequest(document=DOCUMENT, has_all_variants=True))
+    holding = CheckFindings(all_hold=True, has_limit=True)
+    runs = (replace(outcome(combination=each), findings=holding) for each in study.combinations[:finished])
+    assert ("Every check holds" in " ".join(Results(study, runs).page()["sentences"])) == claims_all

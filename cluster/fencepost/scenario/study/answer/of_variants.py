@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.plurals import noun_for
-from fencepost.analysis.report.check_findings import checks_sentence, led_by_checks
+from fencepost.analysis.report.check_findings import CheckFindings, checks_sentence, led_by_checks
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S
 from fencepost.analysis.report.figures.phrases import PREDICATES
@@ -46,7 +46,8 @@ def findings_of_variants(groups: Sequence[RowGroup], table: Table) -> Findings:
     by_value = _value_labels(cases)
     labels = by_value or [_name_label(case, group.labels[0]) for case, group in zip(cases, groups, strict=True)]
     sentences = _headline(labels, table) if outcomes else []
-    rows = [(label.text, [run.findings for run in own.outcomes]) for label, own in zip(labels, groups, strict=True)]
+    findings = ([run.findings for run in own.outcomes] or [CheckFindings()] for own in groups)  # one may be missing
+    rows = [(label.text, own) for label, own in zip(labels, findings, strict=True)]
     verdicts = [outcome.words for outcome in outcomes] + [INCONCLUSIVE] * (len(groups) - len(outcomes))
     return Findings(
         verdict=worst(verdicts),
