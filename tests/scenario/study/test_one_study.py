@@ -19,6 +19,7 @@ from fencepost.analysis.report.figures.measurement import Figures
 from fencepost.analysis.report.measured_checks import MeasuredCheck
 from fencepost.analysis.report.result import Margin
 from fencepost.cli.runs import single_run
+from fencepost.cli.runs.study_output import FailuresOutput
 from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.setting_names import full_paths
@@ -283,3 +284,9 @@ def test_page_says_that_every_check_holds_only_once_every_variant_has_run(finish
     holding = CheckFindings(all_hold=True, has_limit=True)
     runs = (replace(outcome(combination=each), findings=holding) for each in study.combinations[:finished])
     assert ("Every check holds" in " ".join(Results(study, runs).page()["sentences"])) == claims_all
+
+
+def test_early_line_of_the_standard_failures_names_each_varied_setting(capsys):
+    study = planned("linger.ms=5,50", "clients/shop/rate=1/s", document=FAILURES)
+    FailuresOutput(study=study).add(outcome("different", None, (limit("shop", 30),), study.combinations[0]), None)
+    assert capsys.readouterr().out == "✖ broker-crash-b1 with linger.ms=5, rate=1/s breaks shop\n"

@@ -20,6 +20,7 @@ from fencepost.cli.runs.saved_runs import SavedRuns
 from fencepost.cli.runs.screen import shown
 from fencepost.cli.runs.single_run import Finished
 from fencepost.scenario.study.answer.answer import Answer
+from fencepost.scenario.study.answer.rows import short_names
 from fencepost.scenario.study.formats.rows import data_rows
 from fencepost.scenario.study.formats.terminal import answer_lines
 from fencepost.scenario.study.outcome import CRASHED, Outcome
@@ -123,7 +124,9 @@ class FailuresOutput(StudyOutput):
         if new and (self.verbose or len(self._announced) < _EARLY_LINES_MAX):
             self._announced.append(set(broken))
             found = "; ".join(": ".join(filter(None, (name, broken[name].observed))) for name in new)
-            run = " with ".join(filter(None, (outcome.combination.name, ", ".join(outcome.combination.values))))
+            settings = short_names([variation.name for variation in self.study.variations])
+            values = ", ".join(map("=".join, zip(settings, outcome.combination.values, strict=True)))
+            run = " with ".join(filter(None, (outcome.combination.name, values)))
             print(shortened(shown(f"✖ {run} breaks {found}"), WIDTH), flush=True)
 
 
