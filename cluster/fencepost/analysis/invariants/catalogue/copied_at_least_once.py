@@ -61,6 +61,8 @@ class CopiedAtLeastOnce(Invariant):
         self._acknowledged: dict[str, tuple[int, RecordAcknowledged]] = {}
         self._copies: dict[tuple[str, str], list[tuple[int, RecordConsumed | RecordAcknowledged]]] = {}
         """By original and output topic."""
+        self._topics: dict[str, str] = {}
+        """The topic to which each copy was sent."""
         self._times_read_back: Counter[str] = Counter()
 
     @property
@@ -75,6 +77,7 @@ class CopiedAtLeastOnce(Invariant):
         """Note an attempt to copy a record, because even a failed one shows which topic is copied to which."""
         if name := original_name(event.value):
             self._copies.setdefault((name, event.topic), [])
+            self._topics[event.value] = event.topic
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
         if not is_probe(event.value):
