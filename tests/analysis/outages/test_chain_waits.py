@@ -266,3 +266,14 @@ def test_waits_equal_those_from_the_times_that_the_clients_report(seed: int) -> 
     )
     for account in (account for account in run.result.accounts if account.harm and account.harm.path):
         assert sum(part.wait_s for part in account.parts) == pytest.approx(max(chain_us) / 1e6, abs=0.002)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("keys", "config"),
+    [("group: late", "auto.offset.reset"), ("share-group: late", "group.share.auto.offset.reset")],
+)
+def test_reader_that_starts_after_a_record_is_named_with_its_own_config(keys, config) -> None:
+    late = f"clients/late={{consume: events, {keys}, starts: 1s}}"
+    _, (check,) = run_with(late, "duration=8s", checks=("delay(gateway -> group:late) < 20s",))
+    assert f"group late started after it ({config}=latest)" in check.detail

@@ -219,7 +219,8 @@ def dropped_record(found: Found) -> Doubt | None:
             reason = f"{records} never reached {chain.end_text}, so {shown(side.text)} has no end"
             reason += f". {name_of(counted[0].path[0])} got as far as {stored.partition}"
             if late := scope.chains.late_reader(chain, stored):
-                reason += f", and {late.kind} {shown(late.name)} started after it (auto.offset.reset=latest)"
+                config = "group.share.auto.offset.reset" if late.is_share_group else "auto.offset.reset"
+                reason += f", and {late.kind} {shown(late.name)} started after it ({config}=latest)"
             at_s = (counted[0].ended_us - found.evaluator.start_us) / US_PER_SECOND
             place = ViolationLocation(at_s, str(stored.partition), stored.offset, name_of(stored))
             return Doubt(reason, "violated", is_endless=True, sightings=(place,))
