@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from fencepost.analysis.report import harm
+from fencepost.analysis.report.terminal import verdict_label
 from fencepost.base.trace.events import RecordSent
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionDecided
@@ -187,3 +189,39 @@ def test_transact_takes_prefixes_and_may_never_abort() -> None:
 def test_invalid_copier_is_rejected(override: str, message: str) -> None:
     with pytest.raises(ScenarioError, match=message):
         make_plan(read_document(ROUTER), None, (f"clients/{override}",))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("commit", ["after-work", "after"])
+def test_lost_output_leads_the_result_even_if_no_check_forbids_it(commit) -> None:
+    steps = f"steps=[{HELD}, {{at: 3s, kill: router}}, {{at: 4s, start: router}}]"
+    result = run_with(steps, f"clients/router/commit={commit}", "expect=[]").result
+    sentences = harm.summary(result)
+    if commit == "after":
+        assert "No acknowledged record was lost." in sentences
+        assert verdict_label(result) == "passed"
+        return
+    assert sentences[0] == "4 records that group router processed have no copy in events."
+    assert not any("was lost" in sentence for sentence in sentences)
+    assert verdict_label(result) == "passed (loss permitted)"
+    assert "commit=after-work" in map(str, result.accounts[0].configs)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("isolation", "failed"), [("read_uncommitted", {"once"}), ("read_committed", set())])
+def test_copy_of_an_aborted_attempt_is_a_second_copy(isolation, failed) -> None:
+    run = run_with(
+        "duration=3s",
+        "cluster/topics/raw={}",
+        "cluster/config/transaction.state.log.num.partitions=1",
+        "clients/gateway/produce=raw",
+        "clients/cleaner={transact: raw, to: scans, abort-every: 2}",
+        f"clients/router/config/isolation.level={isolation}",
+    )
+    assert violated(run) == failed
+
+
+@pytest.mark.thorough
+def test_copier_that_waits_for_a_send_that_keeps_failing_has_lost_nothing() -> None:
+    run = run_with(AFTER, "duration=2s", "cluster/topics/events/config={max.message.bytes: 10}", "overtime=false")
+    assert run.result.failed and not run.result.dropped_copies

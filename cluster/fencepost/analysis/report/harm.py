@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
+from fencepost.analysis.clients.dropped_copies import DroppedCopies
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.outages.delay import Delay
 from fencepost.analysis.outages.outage import CLUSTER_HARMS, Outage
@@ -40,7 +41,7 @@ _CONSEQUENCES = (
 
 
 def has_loss(result: RunResult) -> bool:
-    """Whether the log lost records, or a group skipped some."""
+    """Whether the log lost records, a group skipped some, or a copier lost some of its output."""
     return any(_losses(result, figures_of(result)))
 
 
@@ -164,6 +165,13 @@ def _losses(result: RunResult, figures: Figures) -> Iterator[str]:
             yield f"Group {shown(group.group)} skipped {_counted(group.skipped)}."
         if archived(group):
             yield f"Group {shown(group.group)} gave up {_counted(archived(group))} at the delivery limit."
+    yield from map(dropped_copies_sentence, result.dropped_copies)
+
+
+def dropped_copies_sentence(dropped: DroppedCopies) -> str:
+    """Describe the output that a copier has lost."""
+    records = f"{_counted(dropped.records)} that group {shown(dropped.group)} processed"
+    return f"{records} {'has' if dropped.records == 1 else 'have'} no copy in {shown(dropped.topic)}."
 
 
 def _lost_before_arrival(result: RunResult, figures: Figures, without_acks: Sequence[Delay]) -> Iterator[str]:

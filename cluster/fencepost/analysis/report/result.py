@@ -9,6 +9,7 @@ from typing import Any, Literal
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import UNEXPLAINED, Account, Config, Link, Move
 from fencepost.analysis.account.record_event import RecordEvent
+from fencepost.analysis.clients.dropped_copies import DroppedCopies
 from fencepost.analysis.logs.single_copies import SingleCopy
 from fencepost.analysis.moments.change import Moment
 from fencepost.analysis.outages.amount import Amount
@@ -320,6 +321,7 @@ class RunResult:
     topics: tuple[TopicResult, ...] = ()
     records: tuple[TopicRecords, ...] = ()
     groups: tuple[GroupRecords, ...] = ()
+    dropped_copies: tuple[DroppedCopies, ...] = ()
     obstacles: tuple[str, ...] = ()
     """Failures that blocked clients or brokers, such as a failed login or a full disk."""
     outages: tuple[Outage, ...] = ()

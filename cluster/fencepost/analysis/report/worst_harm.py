@@ -4,6 +4,7 @@ These are the harms in order, with what the diagram shows:
 
 - Lost records: the first one, until its last replica removes it.
 - Records that a group skipped: the first one, until the group has moved past it.
+- Records whose copy a copier lost: the first one.
 - Aborted records that a group processed: the first one.
 - Records out of order: the first two that changed places.
 - Failed sends, then those with an unknown outcome: the first send with the most frequent error.
@@ -37,7 +38,7 @@ from fencepost.analysis.report.figures.measurement import (
     figures_of,
     worst_downtime,
 )
-from fencepost.analysis.report.harm import LOSSES, wait_clause
+from fencepost.analysis.report.harm import LOSSES, dropped_copies_sentence, wait_clause
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
 from fencepost.analysis.report.result import CheckedWait, CheckResult, RunResult
 from fencepost.analysis.report.timeline import Interruption, StateLane
@@ -213,6 +214,9 @@ def _harms(result: RunResult, figures: Figures, *, repeats_first: bool = False) 
         yield from of_anomaly("write", (*LOSSES, "lost-write"), f"The run lost {records(LOST)}.")
     for figure in figures.harms("skipped"):
         yield from of_anomaly("read", _SKIPS, f"Group {figure.subject} skipped {records(figure)}.", figure.subject)
+    for dropped in () if repeats_first else result.dropped_copies:
+        first, summary = dropped.first, dropped_copies_sentence(dropped)
+        yield Harm("write", summary, "", "", f"{first.topic}-{first.partition}", first.offset, first.value)
     for figure in figures.harms("aborted"):
         summary = f"Group {figure.subject} processed {records(figure, 'aborted record')}."
         yield from of_anomaly("read", _ABORTED_READS, summary, figure.subject)

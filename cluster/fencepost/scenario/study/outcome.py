@@ -67,6 +67,7 @@ class Outcome:
     had_backlog: bool = False
     """Whether a client caught up only after the load had stopped."""
     has_lost_in_overtime: bool = False
+    has_dropped_copies: bool = False
     has_unchecked_loss: bool = False
     has_unlimited_outage: bool = False
     limits_outages: bool = False
@@ -97,6 +98,7 @@ class Outcome:
             has_outlasted_timeouts=result.has_outlasted_timeouts,
             had_backlog=result.overtime is not None and result.overtime.backlog_s > 0,
             has_lost_in_overtime=result.overtime is not None and result.overtime.lost > 0,
+            has_dropped_copies=bool(result.dropped_copies),
             has_unchecked_loss=bool(unchecked_loss(result)),
             has_unlimited_outage=has_unlimited_outage(result),
             limits_outages=any(check.may_limit_outage for check in result.checks),

@@ -9,6 +9,7 @@ from functools import partial
 from fencepost.analysis.account.of_wait import with_reasons
 from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.clients.client_values import result_totals
+from fencepost.analysis.clients.dropped_copies import dropped_copies
 from fencepost.analysis.clients.ledger import Ledger
 from fencepost.analysis.cluster.fault_hits import describe_miss
 from fencepost.analysis.cluster.running_timers import RunningTimers
@@ -340,6 +341,7 @@ class Evaluation:
             topics=topic_results(invariants.by_name[_TOTALS["lost"]], evidence, explanation, end_us),
             records=tuple(evidence.topics),
             groups=tuple(evidence.groups),
+            dropped_copies=dropped_copies(observer.trace) if evidence.read_back else (),
             obstacles=tuple(explanation.obstacles.values()),
             outages=outages,
             downtimes=tuple(explanation.downtimes(outages)),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.check_findings import failed_checks
@@ -104,8 +104,14 @@ def _passed_checks(groups: Sequence[RowGroup]) -> str:
 
 
 def _losses(groups: Sequence[RowGroup]) -> list[str]:
-    rows = list(dict.fromkeys(group.labels[0] for group in groups if any(map(_has_lost, group.outcomes))))
-    return [f"Acknowledged records were lost in {listed(rows)}."] if rows else []
+    def rows_where(is_harmed: Callable[[Outcome], bool]) -> list[str]:
+        return list(dict.fromkeys(group.labels[0] for group in groups if any(map(is_harmed, group.outcomes))))
+
+    losses = {
+        "Acknowledged records were lost": rows_where(_has_lost),
+        "A copier lost output": rows_where(lambda outcome: outcome.has_dropped_copies),
+    }
+    return [f"{loss} in {listed(rows)}." for loss, rows in losses.items() if rows]
 
 
 def _has_lost(outcome: Outcome) -> bool:
