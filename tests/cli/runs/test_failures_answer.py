@@ -183,3 +183,27 @@ def test_answer_names_a_lost_coordinator_that_breaks_no_check(copies):
     findings = Results(study, (simulated(document, *run) for run in study.runs())).answer.findings
     assert findings.verdict.word == "PASS"
     assert ("its groups cannot commit or rebalance" in " ".join(findings.notes)) == (copies == 1)
+
+
+def test_table_of_a_chain_names_its_limits_by_their_ids_and_reports_lost_output(tmp_path):
+    config = {
+        "session.timeout.ms": 3000,
+        "heartbeat.interval.ms": 500,
+        "auto.commit.interval.ms": 200,
+        "linger.ms": 3000,
+    }
+    router = {"consume": "orders", "to": "copies", "committed": "end", "config": config}
+    document = patched(
+        read_document(SCENARIO),
+        {"cluster": {"topics": {"copies": {}}}, "clients": {"router": router, "worker": {"consume": "copies"}}},
+    )
+    document["failures"] = ["consumer-crash"]
+    document["expect"] = [
+        {"id": "everyday", "finally": "delay(shop -> group:billing, p90) < 5s", "under": ["no-failure"]},
+        {"id": "tracked", "finally": "delay(shop -> group:billing) < 60s"},
+    ]
+    (tmp_path / "chain.yaml").write_text(json.dumps(document))
+    output = run_in_process("run", "chain.yaml", "--jobs", 1, "--seeds", 1, "--no-report", directory=tmp_path).stdout
+    assert "A copier lost output in consumer-crash." in output and "No acknowledged record" not in output
+    assert re.search(r"^failure +verdict +tracked +everyday ", output, re.MULTILINE)
+    assert "p90" not in output and "lower bound" not in output

@@ -36,6 +36,8 @@ class MeasuredCheck(NamedTuple):
     condition: str = ""
     limited_time: str = ""
     """If it limits a time, the title of that time."""
+    replaced_figures: tuple[Figure, ...] = ()
+    """If a column with its ID shows its margin, the figures of its terms."""
 
     @property
     def has_failed(self) -> bool:

@@ -9,7 +9,7 @@ from typing import Any
 from fencepost.analysis.outages.queries.obstacles import rejections
 from fencepost.analysis.report.check_findings import CheckFindings
 from fencepost.analysis.report.fault_duration import is_among
-from fencepost.analysis.report.figures.definitions import LOST, Figure
+from fencepost.analysis.report.figures.definitions import CHAIN, LOST, Figure
 from fencepost.analysis.report.figures.measurement import (
     Figures,
     figures_of,
@@ -183,10 +183,15 @@ def _problem(check: MeasuredCheck) -> str:
 
 
 def _in_own_column(check: MeasuredCheck, combination: Combination) -> MeasuredCheck:
-    """A check that applies only under some kinds needs a column that is empty for the others."""
-    if check.id not in combination.limited_checks or check.margin is None:
+    """Give a check a column with its ID, if it must be empty for some kinds, or if it limits a chain.
+
+    The text of a chain is too wide for a table of failures.
+    """
+    is_chain = bool(combination.kind) and any(figure.role == CHAIN for figure in check.figures)
+    if check.margin is None or not (is_chain or check.id in combination.limited_checks):
         return check
-    return check._replace(figures=(Figure("checked_time" if check.margin.unit == "s" else "checked_value", check.id),))
+    own = Figure("checked_time" if check.margin.unit == "s" else "checked_value", check.id, CHAIN if is_chain else "")
+    return check._replace(figures=(own,), replaced_figures=check.figures)
 
 
 def _lost_coordinator(result: RunResult) -> str:

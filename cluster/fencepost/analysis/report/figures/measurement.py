@@ -262,7 +262,8 @@ def has_lower_bound(figure: Figure, runs: Iterable[Figures]) -> bool:
 
 def bound_legend(figures: Iterable[Figure], runs: Sequence[Figures]) -> list[str]:
     """Return the line that explains the mark of a lower bound, if any of some figures has it."""
-    return [AT_LEAST_LEGEND] if any(has_lower_bound(figure, runs) for figure in figures) else []
+    marked = {figure for run in runs for figure in run.lower_bounds - run.endless}
+    return [] if marked.isdisjoint(figures) else [AT_LEAST_LEGEND]
 
 
 def range_of(figure: Figure, runs: Sequence[Figures]) -> str:

@@ -37,15 +37,24 @@ def of_failures(rows: Rows, by_case: Rows) -> Tables:
     """Return the tables of the standard failures. A page has a column for each limit on a time."""
     study, failed, limits = rows.study, _failed_figures(rows), _limits(rows)
     stated = [*failed, *limits]
-    table = _of_harm(rows.table(stated), study.checked_figures)
+    renamed = [check for outcome in rows.outcomes for check in outcome.checks if check.replaced_figures]
+    leading = [*failed, *(check.figures[0] for check in renamed)]
+    replaced = {
+        figure for check in renamed for figure in check.replaced_figures if figure.definition.subject == "check"
+    }
+
+    def table_of(own: Rows) -> Table:
+        return _of_harm(_without(own.table([*stated, *leading]), replaced.difference(stated)), study.checked_figures)
+
+    table = table_of(rows)
     unlimited = [figure for figure in table.columns if figure not in limits]
     columns = [*limits, *(figure for figure in unlimited if not _has_cells_of(table, figure, limits))]
     wide = replace(table, columns=sorted(dict.fromkeys([*failed, *columns]), key=lambda figure: figure not in failed))
     return Tables(
-        brief=led_by(table, failed),
+        brief=led_by(table, leading),
         wide=wide,
         first=wide.columns,
-        details=[led_by(_of_harm(by_case.table(stated), study.checked_figures), failed)],
+        details=[led_by(table_of(by_case), leading)],
         stated=[LOST, *study.checked_figures],
         compared_headings=len(study.variations),
         limits=limits,
@@ -74,6 +83,11 @@ def of_sweep(rows: Rows, main: Table, every_figure: Table) -> Tables:
 
 def _of_harm(table: Table, checked: Collection[Figure]) -> Table:
     return brief(with_harm_columns(table, checked), checked)
+
+
+def _without(table: Table, figures: Collection[Figure]) -> Table:
+    columns, others = ([figure for figure in own if figure not in figures] for own in (table.columns, table.others))
+    return replace(table, columns=columns, others=others)
 
 
 def _failed_figures(rows: Rows) -> list[Figure]:
