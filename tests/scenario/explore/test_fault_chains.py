@@ -99,3 +99,18 @@ def test_every_bundled_cluster_gets_valid_schedules(seeds: range) -> None:
         document = read_document(path.read_text())
         if document["cluster"].get("topics"):
             assert all(make_plan(explored({**document, "duration": "40s"}, seed)).steps for seed in seeds), path
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("config", "timeout_ms"), [({}, 60_000), ({"transaction.timeout.ms": 5000}, 5000)])
+def test_copier_is_suspended_for_longer_than_its_transaction_timeout(config, timeout_ms) -> None:
+    document = {
+        "lab": "v2",
+        "name": "copy",
+        "duration": "40s",
+        "cluster": {"topics": {"in": {}, "out": {}}},
+        "clients": {"copier": {"transact": "in", "to": "out", "config": config}},
+    }
+    steps = [step for seed in range(15) for step in explored(document, seed)["steps"]]
+    held = [step for step in steps if step.get("hold") == "copier -> brokers"]
+    assert held and all(timeout_ms <= int(step["for"].removesuffix("ms")) <= 1.5 * timeout_ms for step in held)

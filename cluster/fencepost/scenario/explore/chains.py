@@ -31,7 +31,10 @@ CHAIN_SESSIONS = 7
 """The approximate length of a chain, in broker session timeouts."""
 
 CLIENT_TIMEOUT_MS = 10_000
-"""The session or transaction timeout that is assumed for a client that sets none."""
+"""The session timeout that is assumed for a client that sets none."""
+
+TRANSACTION_TIMEOUT_MS = 60_000
+"""The default of every library. A fault that outlasts the duration continues in overtime."""
 
 
 class ChainGenerator:
@@ -164,7 +167,8 @@ class ChainGenerator:
         name = self._rng.choice(list(self._clients))
         client = self._clients[name]
         config = "session.timeout.ms" if client.group or client.share_group else "transaction.timeout.ms"
-        timeout_ms = int(client.merged_config.get(config, CLIENT_TIMEOUT_MS))
+        default_ms = TRANSACTION_TIMEOUT_MS if config == "transaction.timeout.ms" else CLIENT_TIMEOUT_MS
+        timeout_ms = int(client.merged_config.get(config, default_ms))
         if client.has_member_epochs:
             timeout_ms = self._lock_ms if client.share_group else self._member_session_ms
         lasts_ms = timeout_ms * self._rng.uniform(1, 1.5)
