@@ -204,3 +204,12 @@ def test_saved_scenario_runs_without_the_file_and_repeats_its_warnings(app, tmp_
     saved = make_plan(located(read_document(json.dumps(resolved_document(plan, 1))), tmp_path))
     assert saved.clients == plan.clients
     assert any("${LINGER}" in remark.text for remark in run_in_simulation(saved, 1, "").result.remarks)
+
+
+@pytest.mark.parametrize(
+    ("job", "keys", "is_assumed"),
+    [("copier", {}, True), ("copier", {"commit": "after"}, False), ("consumer", {}, False), ("transact", {}, False)],
+)
+def test_result_says_that_a_copier_with_manual_commits_is_assumed_to_wait(app, job, keys, is_assumed):
+    warnings = app(job, {"app.properties": "enable.auto.commit=false"}, keys).warnings
+    assert ("assumed to wait for its sends" in warnings) == is_assumed

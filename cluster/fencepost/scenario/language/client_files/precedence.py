@@ -79,13 +79,18 @@ def _clients_with_files(document: Document) -> Iterator[tuple[str, ClientFiles, 
 
 
 def file_warnings(document: Document, scenario: Scenario) -> Iterator[str]:
-    """Yield what a result must say about the clients' files: the defaults that it took, and what it did not use."""
+    """Yield what a result must say about the clients' files: what it assumed, and what it did not use."""
     for name in filter(scenario.client_files.__contains__, scenario.clients):
         files = scenario.client_files[name]
         for setting, value in values_of(document["clients"][name]).items():
             if (origin := files.origin(setting, value)) is not None and origin.variables:
                 variables = " and ".join(f"${{{variable}}}" for variable in origin.variables)
                 yield f"{name} has {setting}={value}, from the default of {variables} in {origin.place.file}"
+        if scenario.clients[name].commits_after_sends and "commit" not in document["clients"][name]:
+            yield (
+                f"{name} is assumed to wait for its sends before it commits, which no setting shows. "
+                "Write commit: after if your code does, or else commit: after-work"
+            )
         if files.not_used:
             yield f"not used by {name}, from {', '.join(files.files)}: {'; '.join(files.not_used)}"
 
