@@ -54,6 +54,8 @@ def stated_checks(scenario: Scenario, plan: Plan) -> StatedChecks:
 def _why_left_out(check: Check, scenario: Scenario, plan: Plan) -> str:
     if check.verdict != "holds":
         return "the file does not require it to hold"
+    if check.under and scenario.failures:
+        return "it applies only under some kinds of failure"
     if check.of or check.between:
         return "its scope refers to the file's steps or times"
     lacks_topic = check.topic and check.topic not in plan.scenario.cluster.topics
