@@ -91,7 +91,7 @@ class StudyCommand:
         with self._replacing_outputs() as restore:
             try:
                 self._run_all(outcomes)
-                of_base = self.base and self.base.run(self.place, self.workers)
+                of_base = None if self.base is None else self.base.run(self.place, self.workers)
             except BaseException as error:
                 if outcomes.count and not (isinstance(error, Exception) and is_rejection(error)):
                     self.output.close(self._finish(outcomes, is_interrupted=True))
