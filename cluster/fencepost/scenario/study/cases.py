@@ -30,7 +30,7 @@ class ChosenFailures:
     @property
     def unchecked_kinds(self) -> list[str]:
         """The kinds to which no check applies, because of `under`."""
-        plans = [(self.cases[plan.variant], plan) for plan in self.plans if plan.variant in self.cases]
+        plans = [(case, plan) for plan in self.plans if (case := self.cases.get(plan.variant or ""))]
         checked = {case.kind for case, plan in plans if plan.checks}
         return list(dict.fromkeys(case.kind for case, _ in plans if self.under and case.kind not in checked))
 

@@ -55,10 +55,10 @@ class BacklogHistory:
         is_shrinking = counts[-1] < counts[0] - _SAME_COUNT
         is_growing = counts[-1] > counts[0] + _SAME_COUNT and counts == sorted(counts)
         is_oldest_stuck = windows[-1][-1].age_us - windows[0][0].age_us >= (_WINDOWS - 0.1) * WINDOW_US
-        if is_oldest_stuck and not (is_shrinking or self.rates()[0]):
-            return "stuck"
-        if (is_aging and is_growing) or (is_oldest_stuck and not is_shrinking):
+        if is_aging and is_growing and self.rates()[0]:
             return "growing"
+        if is_oldest_stuck and not is_shrinking:
+            return "stuck"
         return "unknown" if is_aging or is_growing or is_shrinking else "steady"
 
     def rates(self) -> tuple[float, float]:

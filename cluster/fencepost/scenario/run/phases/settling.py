@@ -20,7 +20,7 @@ from dataclasses import replace
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
-from fencepost.analysis.outages.queries.trends import BacklogHistory, Sample, is_saturated, may_be_saturated
+from fencepost.analysis.outages.queries.trends import WINDOW_US, BacklogHistory, Sample, is_saturated, may_be_saturated
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, waiting_now
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
@@ -242,6 +242,12 @@ class Settling:
             if own.state == "running" and is_busy(reader, own.name, own.client.work, self._now_us)
         ]
 
+    def _overloaded_members(self, reader: Reader) -> list[str]:
+        """Return the members that do little but work, unless another member's records are very late too."""
+        busy = self._members_that(is_saturated, reader)
+        late = (own for key, own in reader.positions.items() if reader.lag(key, self._now_us, WINDOW_US))
+        return busy if reader.is_share_group or all(position.owner in busy for position in late) else []
+
     def _awaits_backlogs(self, behind: Sequence[_Client], endless: dict[_Client, UnfinishedWait]) -> bool:
         """Whether a backlog is neither steady nor without a bound. Those without one are added to `endless`."""
         is_open = False
@@ -258,14 +264,16 @@ class Settling:
         history, now_us = self._histories[client], self._now_us
         kind = client.kind if isinstance(client, Reader) else "producer"
         wait = UnfinishedWait(kind, client.name, Period(now_us, now_us), client.names)
-        busy = self._members_that(is_saturated, client) if isinstance(client, Reader) else []
+        busy = self._overloaded_members(client) if isinstance(client, Reader) and not is_stuck else []
         if not busy and not self._has_outlasted_timeouts(wait, max(self._changed_us, history.began_us)):
             return None
         subject = f"{kind} {shown(client.name)}"
-        if is_stuck:
-            period = Period(now_us - history.samples[-1].age_us, now_us)
-            return replace(wait, period=period, no_end=f"{subject} makes no progress, and every timeout has passed")
         finished, arrived = history.rates()
+        if is_stuck:
+            cause = (
+                f"{subject} makes no progress{' in some partitions' if finished else ''}, and every timeout has passed"
+            )
+            return replace(wait, period=Period(now_us - history.samples[-1].age_us, now_us), no_end=cause)
         cause = f"{subject} finishes {finished:.3g} of {arrived:.3g} records per second"
         if busy:
             work_ms = self._workloads.controls[busy[0]].client.work / 1000
