@@ -154,7 +154,8 @@ class Settling:
             is_stable = group.state in _STABLE_STATES and len(group.members) == len(members)
         if is_stable and not is_cut_off and not unnoticed.in_group(self._view, name):
             return False
-        clients = (own.as_consumer for own in self._plan.clients.values() if name in (own.group, own.share_group))
+        in_group = (own for own in self._plan.clients.values() if name in (own.group, own.share_group))
+        clients = (own.as_consumer.model_copy(update={"to": None}) for own in in_group)  # sends have their own backlog
         since_us = max(self._changed_us, self._evaluation.timers.last_removal_us([name]))
         return not self._has_passed(longest_timeout_s(self._plan, clients), since_us)
 
