@@ -96,6 +96,13 @@ def test_commit_after_the_work_does_not_wait_for_the_sends() -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(("commit", "is_lost"), [("after-work", True), ("after", False)])
+def test_standard_crash_finds_a_copy_that_lingers_after_its_commit(commit: str, is_lost: bool) -> None:
+    overrides = "failures=[consumer-crash]", f"clients/router/commit={commit}"
+    assert ("kept" in violated(run_with(*overrides, variant="consumer-crash-router-at-work"))) == is_lost
+
+
+@pytest.mark.thorough
 def test_commit_of_each_record_leaves_nothing_to_repeat_after_a_crash_within_a_batch() -> None:
     backlog = "clients/gateway/rate=200/s", "clients/gateway/count=20", "clients/router/work=300ms"
     overrides = AFTER, *backlog, "steps=[{at: 4s, kill: router, for: 1s}]"

@@ -8,6 +8,7 @@ from fnmatch import fnmatchcase
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.client_files.precedence import without_replaced
 from fencepost.scenario.language.document import Document, with_override
 from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.scenario import Scenario, check_schema
@@ -31,6 +32,7 @@ def with_settings(document: Document, assignments: Sequence[str]) -> tuple[Docum
         for path in full_paths(name, document):
             document = with_override(document, f"{path}={value}")
             paths.append(path)
+        document = without_replaced(document)
     return document, tuple(paths)
 
 

@@ -57,6 +57,7 @@ def test_listener_commits_after_the_work_unless_the_file_says_otherwise(app):
         ("producer.acks=all", {"commit": "after"}, (), "after"),
         ("producer.acks=all", {}, ("commit=after",), "after"),
         ("producer.acks=all", {}, ("enable.auto.commit=true",), "automatic"),
+        ("producer.acks=all", {}, ("enable.auto.commit=true", "linger.ms=1"), "automatic"),
         ("listener.ack-mode=record", {"config": {"enable.auto.commit": True}}, (), "automatic"),
         ("consumer.enable-auto-commit=true", {}, (), "automatic"),
     ],

@@ -45,7 +45,7 @@ def of_member(plan: Plan, name: str, *, is_crash: bool) -> Iterator[Window]:
 def _commits_early(member: Client) -> bool:
     """Whether a member can commit a record that it is still working on, or whose copy it has yet to deliver."""
     if not member.commits_automatically:
-        return member.commit == "before"
+        return member.commit != "after"
     has_timer = member.library != "java"
     if has_timer:
         return not member.stores_after_work and (member.is_plain_copier or member.work > 0)
