@@ -18,11 +18,11 @@ def fault(step, targets=(), at_s=100, until_s=None):
     return row | {"since_ms": 1000 * at_s, "ended_ms": until_s and 1000 * until_s}
 
 
-def save(*faults, nodes=NODES, layout=LAYOUT, now_s=120, **recorded):
+def save(*faults, nodes=NODES, layout=LAYOUT, now_s=120, profile="fast", **recorded):
     """Return the experiment, and the plan of its file."""
     history = [{"id": f"f{number}", **row} for number, row in enumerate(faults, 1)]
     recording = ExperimentRecording(now_s, [layout], **recorded)
-    experiment = saved_experiment("saved", {"nodes": nodes, "profile": "fast"}, history, recording)
+    experiment = saved_experiment("saved", {"nodes": nodes, "profile": profile}, history, recording)
     return experiment, make_plan(read_document(not_simulated(experiment, "").text))
 
 

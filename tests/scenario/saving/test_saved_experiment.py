@@ -6,6 +6,8 @@ import pytest
 from tests.scenario.saving.saved_experiments import KILL, LAYOUT, NODES, fault, save
 
 from fencepost.analysis.outages.observed_waits import ObservedWaits, SecondOfWaits
+from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.lab.experiment.recording import (
     GroupRestart,
     ObservedOperation,
@@ -13,7 +15,7 @@ from fencepost.lab.experiment.recording import (
     ObservedWriter,
     TopicLayout,
 )
-from fencepost.scenario import run_in_simulation
+from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.saving.outcome import comparison_lines, not_simulated, simulated
 from fencepost.scenario.saving.period import saved_period
 
@@ -102,6 +104,30 @@ def operation(at_s, verb, topic="orders", **arguments):
     )
 
 
+@pytest.mark.parametrize("pause_s", [5, 59, 65, 299])
+def test_change_that_follows_a_healed_fault_is_saved(pause_s):
+    healed, at_s = fault({"kill": "b2"}, ["b2"], until_s=110), 110 + pause_s
+    experiment, plan = save(healed, now_s=at_s + 3, config_changes=[(at_s, "orders", {"retention.ms": "5000"})])
+    assert [step.verb for step in plan.steps] == ["kill", "config"]
+    assert experiment.document["steps"][-1]["at"] == f"{at_s - 90}s"
+    assert experiment.omissions == save(healed)[0].omissions
+
+
+@pytest.mark.parametrize(
+    ("verb", "until_s", "stops"), [("stop", 124, 1), ("stop", None, 1), ("kill", 124, 0), ("stop", 105, 2)]
+)
+def test_consumer_that_a_step_has_stopped_is_not_stopped_again_for_a_reset(verb, until_s, stops):
+    reset = operation(120, "reset-offsets", group="billing", to="earliest")
+    experiment, _ = save(
+        fault({verb: "billing"}, ["billing"], until_s=until_s),
+        fault({"reset-offsets": reset.arguments}, at_s=120, until_s=120),
+        now_s=130,
+        operations=[reset],
+        samples=[(50, [{"name": "billing", "topic": "orders", "group": "billing"}])],
+    )
+    assert sum("stop" in step for step in experiment.document["steps"]) == stops
+
+
 def test_changes_by_other_tools_are_steps_or_listed():
     operations = [
         operation(50, "delete-records", partition="orders-0"),
@@ -109,14 +135,18 @@ def test_changes_by_other_tools_are_steps_or_listed():
         operation(102, "delete-topic", "scratch"),
         operation(103, "delete-topic"),
         operation(104, "create-topic", partitions=1),
-        operation(300, "reset-offsets", group="g", to="earliest"),
+        operation(450, "reset-offsets", group="g", to="earliest"),
     ]
     unseen = fault({"delete-records": {"partition": "orders-0", "before": 96}})
     configs = [(104, "orders", {"retention.ms": "5000"})]
-    experiment, plan = save(unseen, now_s=400, operations=operations, config_changes=configs)
+    experiment, plan = save(unseen, now_s=500, operations=operations, config_changes=configs)
     assert [step.verb for step in plan.steps] == ["add-partitions", "delete-topic", "create-topic"]
     assert experiment.document["steps"][-1]["create-topic"]["config"] == {"retention.ms": "5000"}
-    for omitted in ("scratch", "1 later change by other tools: reset-offsets", "f1, delete-records"):
+    for omitted in (
+        "scratch",
+        "1 later change, over 5 minutes after the last step: reset-offsets",
+        "f1, delete-records",
+    ):
         assert sum(omitted in line for line in experiment.omissions) == 1
 
 
@@ -253,6 +283,32 @@ def test_comparison_says_which_harm_only_one_side_has():
     assert "not measured on this cluster" in printed(3)
     row = printed(3, is_loss_complete=False, longest_wait_s=9.8, duplicates=2)
     assert all(f"at least {figure}" in row for figure in ("3", "9 s", "2"))
+
+
+@pytest.mark.thorough
+@pytest.mark.extended_except("reset-True")
+@pytest.mark.parametrize("restarts", [True, False])
+@pytest.mark.parametrize("action", ["reset", "kill", "late"])
+def test_comparison_has_the_figures_of_a_run_of_the_file(action, restarts):
+    rows = [*sample("all"), {"name": "billing", "topic": "orders", "group": "billing"}]
+    reset = operation(100, "reset-offsets", group="billing", to="earliest")
+    step, operations, samples = {
+        "reset": (fault({"reset-offsets": reset.arguments}, until_s=100), [reset], [(60, rows), (97, [])]),
+        "kill": (fault({"kill": "b2"}, ["b2"], until_s=103), [], [(60, rows), (102, [])]),
+        "late": (fault({"kill": "b1"}, ["b1"], until_s=101), [], [(60, sample("all"))]),
+    }[action]
+    layout = replace(LAYOUT, topics={"orders": TopicLayout({}, [["b1", "b2"]], ["b2"], 60)})
+    samples += [(106, rows)] if restarts else []
+    experiment, _ = save(step, now_s=113, profile="kafka", layout=layout, operations=operations, samples=samples)
+    saved = simulated(replace(experiment, longest_wait_s=3))
+    plan = make_plan(read_document(saved.text))
+    figures = figures_of(run_in_simulation(plan, plan.scenario.seed, "").result)
+    (row,) = (line for line in saved.comparison if line.startswith("the simulation"))
+    harms = [figure for figure in (Figure("stall"), Figure("repeated")) if figure in figures.harmful]
+    for figure in (Figure("wait"), *harms):
+        assert figure.text(figures.values[figure]) in row
+    had_outage = figures.values[Figure("wait")] >= 1 or Figure("stall") in harms
+    assert any("and the simulation did not" in line for line in saved.comparison) != had_outage
 
 
 def test_upgraded_cluster_is_saved_with_its_release_and_its_older_feature_levels():

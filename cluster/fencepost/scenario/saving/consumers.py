@@ -8,9 +8,11 @@ from math import inf
 from operator import attrgetter
 from typing import Any
 
+from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedReader
 from fencepost.scenario.saving.draft import ScenarioDraft, seconds_text
 from fencepost.scenario.saving.libraries import use_announced_library
+from fencepost.scenario.saving.period import SavedPeriod, began_s, ended_s
 
 _ABSENCE_S = 5.0
 """A consumer has left if brokers have not seen it for this long."""
@@ -79,7 +81,8 @@ def _add_consumer(draft: ScenarioDraft, reader: ObservedReader, *, is_sample: bo
             draft.assumptions.append(f"The consumer that starts at {keys['starts']} is new, and has not rejoined.")
     name = draft.add_client(reader.client, keys)
     use_announced_library(draft, name, reader.software)
-    for reset_s in _distinct([reset_s for reset_s in resets_s if first_s < reset_s < last_s]):
+    while_present_s = [reset_s for reset_s in resets_s if first_s < reset_s < last_s]
+    for reset_s in _distinct([at_s for at_s in while_present_s if not _is_down(period, reader.client, at_s)]):
         pause = {"stop": name, "for": seconds_text(_RESET_PAUSE_S), "optional": True}
         draft.add_step(f"stop-{name}", reset_s - _RESET_MARGIN_S, pause)
         draft.assumptions.append(f"{name} is stopped only briefly for the reset at {reset_s:.0f} s.")
@@ -92,6 +95,16 @@ def _add_consumer(draft: ScenarioDraft, reader: ObservedReader, *, is_sample: bo
         draft.add_step(f"stop-{name}", left_s, {"stop": name, "optional": True})
     if has_left and not is_sample:
         draft.assumptions.append(f"{name} shuts down at {left_s:.0f} s, when brokers last saw it.")
+
+
+def _is_down(period: SavedPeriod, client: str, scenario_s: float) -> bool:
+    """Whether a step has stopped, killed or paused a client at a time of the scenario."""
+    of_client = [fault for fault in period.faults if client in fault["targets"]]
+    return any(
+        period.scenario_s(began_s(fault)) <= scenario_s <= period.scenario_s(ended_s(fault))
+        for fault in of_client
+        if BY_VERB[fault["verb"]].group == "process"
+    )
 
 
 def _distinct(resets_s: list[float]) -> list[float]:

@@ -53,7 +53,7 @@ def saved_experiment(
     last_s: float | None = None,
 ) -> SavedExperiment:
     """Like `read_experiment`, from the supervisor's responses."""
-    period = saved_period(history, recording.now_s, last_s)
+    period = saved_period(history, recording.now_s, last_s, [change.at_s for change in recording.changes])
     nodes = [node["name"] for node in status["nodes"]]
     draft, layout = ScenarioDraft(period, nodes), first_layout(recording, period)
     if not users_topics(layout):

@@ -9,6 +9,7 @@ from typing import Any
 from fencepost.analysis.wording import count, listed
 from fencepost.lab.experiment.recording import (
     AFTERMATH_S,
+    PAUSE_MAX_S,
     ClusterLayout,
     ExperimentRecording,
     ObservedOperation,
@@ -72,7 +73,10 @@ def add_operations(draft: ScenarioDraft, recording: ExperimentRecording, layout:
     if absent := sorted({operation.topic for operation in during} - topics.keys()):
         draft.omissions.append(f"What was done to {listed(absent)}, which the scenario does not have.")
     if later := [operation.verb for operation in observed if operation.at_s > period.end_s]:
-        draft.omissions.append(f"{count(len(later), 'later change')} by other tools: {listed(sorted(set(later)))}.")
+        changes = count(len(later), "later change")
+        draft.omissions.append(
+            f"{changes}, over {PAUSE_MAX_S / 60:g} minutes after the last step: {listed(sorted(set(later)))}."
+        )
     unseen = set(OBSERVED_VERBS) - {operation.verb for operation in during}
     for fault in period.faults:
         if fault["verb"] in unseen:

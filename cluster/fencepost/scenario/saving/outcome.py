@@ -8,7 +8,6 @@ from typing import Any
 
 import yaml
 
-from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, Figures, figures_of, in_order
@@ -23,7 +22,8 @@ from fencepost.scenario.saving.expectations import with_expectations
 
 _WAIT = Figure("wait")
 _DUPLICATES = Figure("duplicates")
-_ONLY_SIMULATED = ("dropped", "skipped", "aborted", "reordered", "failed", "unknown", "repeated", "blocked")
+_STALL = Figure("stall")
+_ONLY_SIMULATED = ("dropped", "skipped", "aborted", "reordered", "failed", "unknown", "repeated", "blocked", "stall")
 """Harm that is not measured on the cluster. The table has it as unknown there."""
 
 _NOT_COMPARED = "Other harm, such as failed sends, was not measured on this cluster."
@@ -92,24 +92,17 @@ def comparison_lines(experiment: SavedExperiment, result: RunResult) -> list[str
     cluster = {LOST: experiment.lost, _WAIT: experiment.longest_wait_s, **dict.fromkeys(others)}
     if experiment.duplicates or _DUPLICATES in figures.harmful:
         cluster[_DUPLICATES] = experiment.duplicates
-    of_producers = [figure for figure in figures.values if figure.kind == "wait" and figure.role == "producer"]
-    # A consumer's wait for its own start is no harm, and the cluster's figure does not have it.
-    waits = figures.harms("wait") or of_producers
     simulation = {figure: figures.values.get(figure) for figure in cluster}
-    simulation[_WAIT] = max(map(figures.amount, waits), default=None)
-    simulated = {figure: Row([], [Figures(simulation)]).cell(figure) for figure in simulation}
-    if waits:
-        simulated[_WAIT] = Amount.greatest([figures.measured(wait) for wait in waits]).text(_WAIT.text)
     columns, cells = in_order(cluster), _cluster_cells(experiment)
     rows = [
         TextRow([_CLUSTER], [cells.get(figure, "?") for figure in columns]),
-        TextRow([_SIMULATION], [simulated[figure] for figure in columns]),
+        TextRow([_SIMULATION], [Row([], [figures]).cell(figure) for figure in columns]),
     ]
     lines = [
         *grid_lines([""], [figure.title for figure in columns], rows),
         *(line for remark in experiment.remarks for line in wrapped(_one_line(remark), 0, 2)),
         *_difference("lost records", cluster[LOST], simulation[LOST], 1),
-        *_difference("had an outage", cluster[_WAIT], simulation[_WAIT], NOTABLE_WAIT_S),
+        *_outage_difference(experiment.longest_wait_s, figures),
     ]
     if _DUPLICATES in cluster:
         lines += _difference("stored duplicates", cluster[_DUPLICATES], simulation[_DUPLICATES], 1)
@@ -129,6 +122,17 @@ def _cluster_cells(experiment: SavedExperiment) -> dict[Figure, str]:
     if experiment.duplicates is not None:
         cells[_DUPLICATES] = f"at least {_DUPLICATES.text(experiment.duplicates)}"
     return cells
+
+
+def _outage_difference(cluster_wait_s: float | None, figures: Figures) -> Iterator[str]:
+    """A reader can also stall while no new record waits, as after a reset. That is not measured on the cluster."""
+    wait_s = figures.values.get(_WAIT)
+    has_only_stall = _STALL in figures.harmful and (wait_s or 0) < NOTABLE_WAIT_S
+    if not has_only_stall:
+        return _difference("had an outage", cluster_wait_s, wait_s, NOTABLE_WAIT_S)
+    has_cluster_outage = (cluster_wait_s or 0) >= NOTABLE_WAIT_S
+    cluster_s = cluster_wait_s if has_cluster_outage else None
+    return _difference("had an outage", cluster_s, figures.harm(_STALL), NOTABLE_WAIT_S)
 
 
 def _difference(harm: str, cluster: float | None, simulation: float | None, least: float) -> Iterator[str]:

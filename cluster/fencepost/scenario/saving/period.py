@@ -25,7 +25,10 @@ FaultRow = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class SavedPeriod:
-    """`times_s` are those at which its `faults` began or ended, and then its own end, in seconds since 1970."""
+    """`times_s` are those at which its `faults` began or ended, of a late change, and then its own end.
+
+    They are in seconds since 1970.
+    """
 
     faults: Sequence[FaultRow]
     times_s: Sequence[float]
@@ -55,14 +58,22 @@ class SavedPeriod:
         return FIRST_STEP_S + sum(min(pause_s, PAUSE_MAX_S) for pause_s in elapsed_s)
 
 
-def saved_period(history: Sequence[FaultRow], now_s: float, last_s: float | None = None) -> SavedPeriod:
-    """Return the latest experiment, or the `last_s` seconds, with the earlier faults that were still active."""
+def saved_period(
+    history: Sequence[FaultRow], now_s: float, last_s: float | None = None, observed_s: Sequence[float] = ()
+) -> SavedPeriod:
+    """Return the latest experiment, or the `last_s` seconds, with the earlier faults that were still active.
+
+    `observed_s` are the times of changes to topics and offsets. One that soon follows the last step prolongs it.
+    """
     since_s = _latest_beginning_s(history) if last_s is None else now_s - last_s
     faults = [fault for fault in history if ended_s(fault) >= since_s]
     if not faults:
         return SavedPeriod([], [now_s - _WITHOUT_FAULTS_S, now_s], now_s - _WITHOUT_FAULTS_S)
     times_s = _changes_s(faults)
-    end_s = min(now_s, times_s[-1] + (PAUSE_MAX_S if any(map(is_active, faults)) else AFTERMATH_S))
+    aftermath_s = PAUSE_MAX_S if any(map(is_active, faults)) else AFTERMATH_S
+    if late_s := [at_s for at_s in observed_s if aftermath_s < at_s - times_s[-1] <= PAUSE_MAX_S]:
+        times_s.append(min(now_s, max(late_s)))
+    end_s = min(now_s, times_s[-1] + aftermath_s)
     skips_steps = sum(began_s(fault) >= times_s[0] for fault in history) > len(faults)
     return SavedPeriod(faults, [*times_s, end_s], since_s if skips_steps else times_s[0])
 
