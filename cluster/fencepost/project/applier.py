@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.schemas.protobuf_format import ProtobufSchema
 from fencepost.lab.supervisor.server import Supervisor
 from fencepost.project.execution import Execution
 from fencepost.project.plan import Plan, plan_changes
@@ -55,6 +56,7 @@ class Applier:
         await execution.add_brokers(desired.spec)
         await execution.change_broker_configs()
         schema_ids = await execution.register_schemas()
+        self._store(messages=_stated_messages(earlier, desired))
         await execution.delete_topics()
         unfilled = {*earlier.unfilled_topics} - {*desired.contents} - {*plan.reset.topics}
         digests = {name: digest for name, digest in earlier.fill_digests.items() if name in unfilled}
@@ -80,3 +82,13 @@ class Applier:
     def _store(self, **fields: Any) -> None:
         self.applied = replace(self.applied, **fields)
         self.store(self.applied)
+
+
+def _stated_messages(earlier: Applied, desired: DesiredState) -> dict[str, str]:
+    """A subject keeps its message type until a file states another schema, as it stays in the registry."""
+    messages = dict(earlier.messages)
+    for files in desired.contents.values():
+        for schema in files.schemas:
+            if isinstance(schema.codec, ProtobufSchema):
+                messages[schema.subject] = schema.codec.message
+    return messages

@@ -38,6 +38,8 @@ class Applied:
     """Identifies the `records` that each topic was created with, so that a later edit can be pointed out."""
     fill_digests: dict[str, str] = field(default_factory=dict)
     """For each unfilled topic, identifies everything that decided the bytes of its records."""
+    messages: dict[str, str] = field(default_factory=dict)
+    """By subject, the Protobuf message type that a file gives a topic's keys or values. No registry stores that."""
     files: dict[str, AppliedFile] | None = None
     """Each file that was applied, by its real path. None if that is unknown, as in a cluster of 0.13.0."""
 

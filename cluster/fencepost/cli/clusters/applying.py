@@ -108,6 +108,7 @@ async def apply_to_running(supervisor: Supervisor, companions: Companions, given
     topology = stored_topology(companions.data)
     chosen = await asyncio.to_thread(choose_cluster, given, topology, current, notes.append, is_running=True)
     chosen.spec.check()
+    await _require_no_samples_in_typed_topics(supervisor, chosen)
     needs_restart = list(_changed_options(current, chosen.settings, given, companions.options))
     changes = await apply_chosen(supervisor, companions, chosen, needs_restart)
     ignored = ignored_configs(DEFINITIONS, chosen.spec.properties, chosen.spec.config_release)
@@ -123,6 +124,15 @@ async def _require_no_samples(supervisor: Supervisor) -> None:
         clients = ", ".join(f"{row['name']} (group {row['group']})" if row["group"] else row["name"] for row in rows)
         remedy = f"Stop them before a reset: fencepost sample stop{name_flag(supervisor.name)}"
         raise LabError(f"The sample clients are running: {clients}. Nothing was changed.", remedy, USAGE)
+
+
+async def _require_no_samples_in_typed_topics(supervisor: Supervisor, chosen: ChosenCluster) -> None:
+    for row in await supervisor.execute("sample-list"):
+        files = chosen.contents.get(row["topic"])
+        if files is not None and files.schemas:
+            cause = f"The sample clients write plain JSON to {files.name}, which the file gives a schema."
+            remedy = f"Stop them first: fencepost sample stop{name_flag(supervisor.name)}"
+            raise LabError(f"{cause} Nothing was changed.", remedy, USAGE)
 
 
 def _changed_options(
@@ -156,6 +166,7 @@ async def apply_chosen(
             cause = f"The settings cannot be stored in {companions.data}: {error.strerror}."
             raise LabError(cause, "Free disk space, and repeat the command.") from error
         companions.settings = settings
+        supervisor.stated_messages = applied.messages
 
     async def prepare() -> None:
         if chosen.settings.schema_registry:

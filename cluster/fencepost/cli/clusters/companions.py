@@ -74,12 +74,14 @@ class Companions:
     has_samples: bool
     health: Health | None = None
     changes: Mapping[str, Any] | None = None
+    sample_topic: str = ""
     _applying: set[asyncio.Task[dict[str, Any]]] = field(default_factory=set)
     _turn: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     def add_to(self, supervisor: Supervisor) -> None:
         """Make a supervisor start these, and accept the commands for sample clients and for a later `up`."""
         samples = SampleService(supervisor)
+        supervisor.stated_messages = self.settings.applied.messages
         supervisor.commands["apply"] = partial(self._apply_later, supervisor)
         supervisor.commands["reset"] = partial(self._reset, supervisor)
         supervisor.companions.push_async_callback(self._stop_applying)
@@ -88,7 +90,7 @@ class Companions:
         if self.settings.schema_registry:
             supervisor.before_ready.append(partial(self.start_registry, supervisor))
         if self.has_samples:
-            supervisor.before_ready.append(partial(samples.start, {}))
+            supervisor.before_ready.append(partial(self._start_samples, samples))
         if self.health is not None:
             supervisor.before_ready.append(partial(self.health.start, supervisor))
 
@@ -96,6 +98,10 @@ class Companions:
         """Start the schema registry, unless it runs. Raises LabError."""
         if not supervisor.schema_registry:
             await _start_registry(supervisor, self.registry)
+
+    async def _start_samples(self, samples: SampleService) -> None:
+        producer, *_ = await samples.start({})
+        self.sample_topic = producer["topic"]
 
     async def _apply_at_start(self, supervisor: Supervisor, chosen: ChosenCluster) -> None:
         from fencepost.cli.clusters.applying import apply_chosen

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from fencepost.base.ids import is_internal_topic
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import name_flag
-from fencepost.lab.supervisor.samples import sample_topic
+from fencepost.lab.supervisor.samples import PLAIN_TOPIC, sample_topic
 
 if TYPE_CHECKING:
     from fencepost.lab.supervisor.server import Supervisor
@@ -41,9 +41,23 @@ class SampleService:
                 self._clients = module.SampleClients(self._supervisor.target, self._supervisor.faults)
             assert self._clients is not None
             settings = self._clients.settings.changed(request)
+            if request.get("topic") is None and await self._subject_of(settings.topic):
+                settings = settings.changed({"topic": PLAIN_TOPIC})
+            if subject := await self._subject_of(settings.topic):
+                cause = f"The sample producer writes plain JSON, but {settings.topic} has the schema {subject}."
+                raise LabError(cause, "Choose a topic without a schema.", USAGE)
             await self._create_if_missing(settings.topic)
             await self._clients.start(settings)
             return self._recorded(self._clients.rows())
+
+    async def _subject_of(self, topic: str) -> str | None:
+        """Return the subject of a topic's values or keys in the cluster's schema registry, if it has one."""
+        if not self._supervisor.schema_registry:
+            return None
+        from fencepost.tools.schemas.registry_client import SchemaRegistry
+
+        subjects = await asyncio.to_thread(SchemaRegistry(self._supervisor.schema_registry).subjects)
+        return next((subject for subject in (f"{topic}-value", f"{topic}-key") if subject in subjects), None)
 
     async def _create_if_missing(self, name: str) -> None:
         if is_internal_topic(name):

@@ -253,8 +253,8 @@ def up(
                 if server is not None and ui:
                     typer.echo(server.ui_url(name))
                 if sample:
-                    say(samples.describe(samples.TOPIC, samples.ACKS[0], samples.RATE, has_group=True))
-                topics = [samples.TOPIC] if sample else [created.name for created in spec.topics]
+                    say(samples.describe(companions.sample_topic, samples.ACKS[0], samples.RATE, has_group=True))
+                topics = [companions.sample_topic] if sample else [created.name for created in spec.topics]
                 running = (node["name"] for node in ready["nodes"] if "broker" in node["roles"] and node["pid"])
                 victim = next(running, spec.brokers[0].name)
                 suggest_next(name, next(iter(topics), ""), victim, is_attached=not detach)

@@ -106,6 +106,11 @@ class ProtobufSchema(ProtobufFile):
         self._chosen = self._messages[0][1] if message is None else self.named(message)
         self._indexes = write_indexes(next(indexes for indexes, each in self._messages if each is self._chosen))
 
+    @property
+    def message(self) -> str:
+        """The full name of the message type that it encodes."""
+        return str(self._chosen.full_name)
+
     def encode(self, text: str, *, framed: bool) -> bytes:
         """Turn JSON into Protobuf. Raises ValueError."""
         from google.protobuf.json_format import ParseError

@@ -22,6 +22,8 @@ from fencepost.lab.spec import TopicSpec
 from fencepost.lab.supervisor.client import send_command
 
 TOPIC, PRODUCER, GROUP = "orders", "shop", "billing"
+PLAIN_TOPIC = "sample-orders"
+"""Replaces a topic that has a schema, unless the user named that topic."""
 ACKS = ("all", "1", "0")
 RATE = 2.0
 RATE_MAX = 1000.0
@@ -56,6 +58,7 @@ def start_samples(
     """Start the sample clients that are not running, and create their topic if it is missing.
 
     A setting that is None keeps its value. At first that is `orders`, acks=all, 2 records per second and 1 consumer.
+    They never use a topic that has a schema.
     """
     settings = {"topic": topic, "acks": acks, "rate": rate, "consumers": consumers}
     return list(send_command(cluster, "sample-start", **settings))

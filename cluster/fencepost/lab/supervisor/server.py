@@ -142,6 +142,8 @@ class Supervisor:
         self.companions.push_async_callback(self.experiment.close)
         self.schema_registry = ""
         """The URL of its schema registry, if it has one."""
+        self.stated_messages: Mapping[str, str] = {}
+        """By subject, the Protobuf message type that a project file gives a topic's keys or values."""
         self.streams: dict[str, Stream] = {}
         """The handlers that take over a connection whose request names a `stream` instead of a command."""
         self.ready = asyncio.Event()
@@ -363,6 +365,7 @@ class Supervisor:
             **self._ps(),
             "metadata_offsets": {name: reply.metadata_offset for name, reply in observation.replies.items()},
             "properties": self.target.access.client_properties(ADMIN).get("librdkafka", {}),
+            "stated_messages": self.stated_messages,
         }
 
     async def _down(self, _request: dict[str, Any]) -> dict[str, Any]:

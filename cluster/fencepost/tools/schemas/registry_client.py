@@ -69,9 +69,13 @@ class SchemaRegistry:
         response = self._call("GET", f"/schemas/{collection}/{schema_id}", None)
         return response.get("schemaType", "AVRO"), str(response["schema"]), self._imports(response)
 
+    def subjects(self) -> list[str]:
+        """Return the names of all subjects. Raises LabError."""
+        return list(self._call("GET", "/subjects", None))
+
     def latest(self, subject: str) -> tuple[int, int] | None:
         """Return the number and the schema ID of a subject's newest version, if it has one. Raises LabError."""
-        if subject not in self._call("GET", "/subjects", None):
+        if subject not in self.subjects():
             return None
         response = self._call("GET", f"/subjects/{urllib.parse.quote(subject, safe='')}/versions/latest", None)
         return int(response["version"]), int(response["id"])

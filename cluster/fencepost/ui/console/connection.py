@@ -102,7 +102,8 @@ class ClusterConnection(ProtocolClient):
         """Return a decoder with the registry that the user chose, or else with the cluster's own, if it has one."""
         if chosen_registry and chosen_registry not in self.registries():
             require_local_registry(chosen_registry)
-        return FieldDecoder(chosen_registry.rstrip("/") or self._access.get("schema_registry", ""))
+        stated = self._access.get("stated_messages", {})
+        return FieldDecoder(chosen_registry.rstrip("/") or self._access.get("schema_registry", ""), stated)
 
     def send_to(self, node: BrokerNode, api_key: int, fields: Fields, *, max_version: int = NEWEST) -> Any:
         """Send a request once. A broker that does not respond counts as down from then on."""

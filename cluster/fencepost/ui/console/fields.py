@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import unicodedata
 from bisect import bisect_left
+from collections.abc import Mapping
 from functools import cached_property
 from typing import Any, Literal, NamedTuple
 from uuid import UUID
@@ -50,10 +51,11 @@ class DecodedField(NamedTuple):
 
 
 class FieldDecoder:
-    """Uses the schema registry at `url`, or none if that is empty."""
+    """Uses the schema registry at `url`, or none if that is empty. `stated_messages` are by subject."""
 
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, stated_messages: Mapping[str, str] | None = None) -> None:
         self.url = url
+        self._stated_messages = stated_messages or {}
         self.undecoded = 0
         """How many records `matches` could search only as bytes, although they seem to have a schema."""
 
@@ -68,6 +70,14 @@ class FieldDecoder:
         """Return a subject's newest version and schema. Raises LabError if it is unknown whether there is one."""
         latest = self.schemas.registry.latest(subject) if self.url else None
         return None if latest is None else (latest[0], self.schemas.by_id(latest[1]))
+
+    def message_for(self, subject: str, schema: RegisteredSchema) -> str | None:
+        """Return a subject's Protobuf message type: the one that a project file states, or the only top-level one."""
+        descriptors = schema.descriptors()
+        if (stated := self._stated_messages.get(subject)) in descriptors:
+            return stated
+        top_level = [name for name, descriptor in descriptors.items() if descriptor.containing_type is None]
+        return top_level[0] if len(top_level) == 1 else None
 
     def decode(self, content: bytes, id_header: bytes = b"") -> DecodedField:
         """Decode a key or value. As in Confluent's deserializers, an ID in a header precedes one in the content."""

@@ -44,6 +44,7 @@ _PRODUCER = {
 class _EncodedField(NamedTuple):
     content: bytes | None
     schema: RegisteredSchema | None = None
+    message: str | None = None
 
     def console_text(self, separators: str) -> str | None:
         """Return the field as a part of a line for `console-producer`, or None if it cannot be one."""
@@ -57,7 +58,10 @@ class _EncodedField(NamedTuple):
 
 
 class FieldDraft(BaseModel, extra="forbid"):
-    """A field as it was typed. The format `auto` uses the topic's newest schema, or text if it has none."""
+    """A field as it was typed. The format `auto` uses the topic's newest schema, or text if it has none.
+
+    `message` is a Protobuf message type. It defaults to the topic's own.
+    """
 
     format: Literal["auto", "schema", "text", "hex", "null"] = "auto"
     text: str = ""
@@ -79,8 +83,12 @@ class FieldDraft(BaseModel, extra="forbid"):
             _, schema = newest
         else:
             return _EncodedField(self.text.encode())
+        message = self.message or decoder.message_for(subject, schema)
+        if message is None and schema.messages():
+            cause = f"The schema of the {name} has several message types, and it is unknown which one the topic uses."
+            raise usage(cause, f"Choose one: {', '.join(schema.messages())}.")
         try:
-            return _EncodedField(schema.encode(self.text, self.message), schema)
+            return _EncodedField(schema.encode(self.text, message), schema, message)
         except (ValueError, TypeError, OverflowError, RecursionError) as error:
             cause = f"The {name} does not match its schema: {str(error).rstrip('.')}."
             raise usage(cause, "Correct it, or choose another format.") from error
@@ -164,7 +172,7 @@ class SendRecord(ConsoleAction):
         }
         options = [word for setting, is_needed in properties.items() if is_needed for word in ("--property", setting)]
         downloads = []
-        for name, (_, schema), message in (("key", key, self.key.message), ("value", value, self.value.message)):
+        for name, (_, schema, message) in (("key", key), ("value", value)):
             if schema is not None:
                 url, file = f"{registry}/schemas/ids/{schema.schema_id}/schema", f"schema-{schema.schema_id}.txt"
                 downloads.append(shlex.join(["curl", "--noproxy", "*", "-so", file, url]))

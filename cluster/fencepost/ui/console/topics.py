@@ -44,6 +44,7 @@ class TopicSchemas(ConsoleRequest):
                         "format": schema.format,
                         "text": DecodedField(schema.text).formatted(2),
                         "messages": schema.messages(),
+                        "message": decoder.message_for(subject, schema),
                         "templates": templates_of(schema),
                     }
         except LabError as error:

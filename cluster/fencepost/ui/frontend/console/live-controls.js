@@ -8,7 +8,7 @@ import { names } from "../model/state.js";
 import { SETTINGS } from "../playground/settings.js";
 import { bottomOf, GAP } from "../views/overview-layout.js";
 import { brokersOf } from "./brokers.js";
-import { changeSamples, samplesOf } from "./samples.js";
+import { changeSamples, samplesOf, startSamples } from "./samples.js";
 import { openCreate } from "./topic-dialogs.js";
 
 /** @typedef {import("../views/overview.js").Picture} Picture */
@@ -74,9 +74,9 @@ function drawSampleSwitch({ d, scene: { session }, overview, layout }) {
       above,
     ) + GAP;
   const samples = samplesOf(session);
-  const request = samples?.length ? { action: "stop" } : { action: "start", topic: overview.topic };
   const text = samples?.length ? "Stop sample clients" : "+ Sample clients";
-  const onclick = () => changeSamples(session, request);
+  const onclick = () =>
+    samples?.length ? changeSamples(session, { action: "stop" }) : startSamples(session, overview.topic);
   if (samples) control(d, "samples", { x: 1, y, width: 140, height: HEIGHT }, text, { onclick }, "add");
   if (!overview.idle.length) return y + HEIGHT;
   const idle = listed(

@@ -148,7 +148,9 @@ export function recordPanel(brokers, place) {
       "div.row.record-actions",
       {},
       record && [
-        button("Edit and resend", () => openSend(brokers, topic, "", { ...record, partition }), "plain"),
+        button("Edit and resend", () => openSend(brokers, topic, "", { ...record, partition }), "plain", {
+          disabled: !brokers.schemas(topic),
+        }),
         copyButton(
           session,
           showsHex || record.value.draft.format === "hex" ? shown(record.value) : record.value.draft.text,

@@ -28,7 +28,7 @@ function fieldOf(stored, subject, nullLabel) {
     stored,
     subject,
     choice: String(id ?? format ?? subject?.schema_id ?? "text"),
-    message: message ?? subject?.messages[0] ?? null,
+    message: message ?? subject?.message ?? null,
     options: [...schemas, ["text", "Text"], ["hex", "Bytes in hex"], ["null", nullLabel]],
   };
 }
@@ -67,7 +67,7 @@ function fieldEditor(name, field, edited, props) {
         select(
           field,
           "message",
-          messages.map((one) => [one]),
+          [...(field.message ? [] : [["", "Choose a message type"]]), ...messages.map((one) => [one])],
           { "aria-label": `${name} message type` },
         ),
     ),
@@ -86,6 +86,10 @@ function fieldEditor(name, field, edited, props) {
       stored.format !== "json" && // JSON differs only in its spacing
       h("p.loss", {}, "This text does not encode to the stored bytes. An edit drops anything that it does not show."),
     stored?.draft.text.includes("\r") && h("p.soft", {}, "An edit changes its line endings to LF."),
+    messages.length > 0 &&
+      subject?.message &&
+      field.message !== subject.message &&
+      h("p.loss", {}, `The topic's message type is ${subject.message}, so consumers may fail to read this one.`),
     subject &&
       ["text", "hex"].includes(choice) &&
       h("p.loss", {}, `This bypasses the schema ${subject.subject}, so consumers may fail to read it.`),
@@ -101,6 +105,11 @@ export function openSend(brokers, topic, warning, original) {
   const schemas = brokers.schemas(topic);
   const key = fieldOf(original?.key, schemas?.key, "No key");
   const value = fieldOf(original?.value, schemas?.value, "Tombstone");
+  // While the registry fails, only a deliberate choice sends plain text.
+  for (const field of schemas?.problem ? [key, value] : []) {
+    field.options.unshift(["auto", "The topic's schema, if it has one"]);
+    if (!field.stored) field.choice = "auto";
+  }
   const form = { partition: String(original?.partition ?? ""), acks: "all" };
   let serial = 0;
   /** @param {string} name @param {WholeField} [stored] */

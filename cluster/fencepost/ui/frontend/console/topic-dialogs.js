@@ -1,6 +1,6 @@
 // Dialogs that create, configure, empty and delete a topic, and the one that shows its schemas.
 
-import { request } from "../app/backend.js";
+import { explain, request } from "../app/backend.js";
 import { dialog, openDialog } from "../app/help.js";
 import { button, h, onSubmit } from "../draw/dom.js";
 import { partitionsOf } from "../model/state.js";
@@ -16,7 +16,7 @@ const COMMON_CONFIGS = [
   "retention.bytes",
   "retention.ms",
 ];
-const COUNT = { type: "number", min: 1, required: true };
+const COUNT = { type: "number", min: 1, max: 10_000, required: true };
 const POLICIES = [
   ["", "Default"],
   ["delete", "Delete old records"],
@@ -132,10 +132,14 @@ export async function openConfigs(brokers, topic) {
 }
 
 /** @param {Brokers} brokers @param {string} topic @param {TopicSchemas} schemas */
-export function openSchemas(brokers, topic, { key, value, registry, running, problem }) {
-  /** @param {string} url */
-  const use = (url) => {
-    brokers.registry = url.trim();
+export function openSchemas(brokers, topic, { key, value, registry, running, problem }, address = brokers.registry) {
+  /** An address that does not work is not used. @param {string} typed */
+  const use = async (typed) => {
+    const query = new URLSearchParams({ topic, registry: typed.trim() });
+    const tried = await request(`${brokers.path("schemas")}?${query}`).catch((error) => ({ problem: explain(error) }));
+    if (typed.trim() && tried.problem)
+      return openSchemas(brokers, topic, { key, value, registry, running, problem: tried.problem }, typed);
+    brokers.registry = typed.trim();
     dialog().close();
   };
   const absence = registry
@@ -172,7 +176,7 @@ export function openSchemas(brokers, topic, { key, value, registry, running, pro
         h("input.grow", {
           id: "registry",
           name: "url",
-          value: brokers.registry,
+          value: address,
           placeholder: registry || "http://localhost:PORT",
         }),
         h("button.plain", {}, "Use"),

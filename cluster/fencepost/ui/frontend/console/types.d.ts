@@ -40,6 +40,8 @@ type Subject = {
   format: string;
   text: string;
   messages: string[];
+  /** The topic's own message type, if it is known. */
+  message: string | null;
   /** A value for each message type, or under "" for the one type of other formats. */
   templates: Record<string, string>;
 };
