@@ -109,3 +109,19 @@ def test_damaged_file_is_named_and_not_overwritten(home, content):
         save_choice("batching", "new", is_right=True)
     assert (home / "answers.json").read_text() == content
     assert "answers.json is damaged" in catalogue()["progress_problem"]
+
+
+@pytest.mark.parametrize("finishes", [(False,), (False, False), (False, True), (False, True, False), (True, False)])
+def test_lesson_is_learned_once_it_is_finished_in_whatever_order_the_saves_arrive(finishes):
+    for is_finished in finishes:
+        save_choice("batching", "first", is_right=True, is_finished=is_finished)
+    assert learned() == ({"batching": True} if any(finishes) else {})
+    assert own_submission("Ann").lessons == {"batching": "first"}
+
+
+@pytest.mark.parametrize("answers", [{}, EARLIER_ANSWERS, {**EARLIER_ANSWERS, "version": 2}])
+def test_lesson_of_an_earlier_release_keeps_its_mark_when_it_is_opened_again(home, answers):
+    (home / "learned.json").write_text('{"leader-crash": false}')
+    (home / "answers.json").write_text(json.dumps(answers))
+    save_choice("leader-crash", "first", is_right=False, is_finished=False)
+    assert learned() == {"leader-crash": False}

@@ -14,6 +14,7 @@ from playwright.sync_api import expect
 from tests.cli.in_process import run_in_process
 from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page
 from tests.ui.legibility import illegible
+from tests.ui.lesson_page import advance
 
 from fencepost.scenario import read_document
 from fencepost.scenario.library import known_scenario
@@ -103,3 +104,27 @@ def test_invalid_arguments_are_rejected_before_export(tmp_path: Path) -> None:
         assert rejected.returncode == 2
         assert said in rejected.stderr
     assert not site.exists()
+
+
+@pytest.mark.live
+@pytest.mark.extended
+@pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH")
+def test_site_completes_a_lesson_at_its_last_step_and_keeps_the_marks_of_earlier_releases(tmp_path: Path) -> None:
+    exported = run_in_process("export", "site", "--only", "topics-and-offsets", "--jobs", 1, directory=tmp_path)
+    assert exported.returncode == 0, exported.stderr
+    start = (tmp_path / "site" / "index.html").as_uri()
+    with browser_page() as page:
+        page.goto(start)
+        page.get_by_role("link", name="Start", exact=True).click()
+        page.locator("button.choice").first.click()
+        page.goto(start)
+        page.get_by_role("link", name="Start", exact=True).click()
+        page.wait_for_function("() => globalThis.session?.player.isComplete")
+        expect(page.locator("#next")).to_be_enabled()
+        while page.locator("#next").count():
+            advance(page)
+        page.goto(start)
+        expect(page.locator(".cells .done")).to_have_count(1)
+        page.evaluate("localStorage.removeItem('fencepost-course-unfinished')")  # earlier releases had no such key
+        page.reload()
+        expect(page.locator(".cells .done")).to_have_count(1)

@@ -43,6 +43,9 @@ class Progress(BaseModel):
     lessons: dict[str, str] = {}
     """The text of the first prediction."""
 
+    unfinished: list[str] = []
+    """The lessons that have a prediction, and whose last step was not reached. Up to 0.14.0, a prediction ended one."""
+
     exercises: dict[str, dict[str, str]] = {}
     """The text of each editable part."""
 
@@ -78,8 +81,9 @@ def load_progress() -> Progress:
 
 
 def learned() -> Mapping[str, bool]:
-    """Return each attempted lesson or exercise, and whether it was answered correctly."""
-    return _read(RESULTS_FILE, dict[str, bool]) or {}
+    """Return each finished lesson and attempted exercise, and whether it was answered correctly."""
+    progress = load_progress()
+    return {name: is_right for name, is_right in progress.results.items() if name not in progress.unfinished}
 
 
 def former_choices(name: str, lesson: Lesson) -> dict[str, str]:
@@ -88,9 +92,17 @@ def former_choices(name: str, lesson: Lesson) -> dict[str, str]:
     return {text: lesson.choices[index] for text, index in positions.items() if index < len(lesson.choices)}
 
 
-def save_choice(name: str, choice: str, *, is_right: bool, is_bundled: bool = True) -> bool:
-    """Save a prediction if it is the first in its lesson. Return False if another one is stored."""
+def save_choice(name: str, choice: str, *, is_right: bool, is_bundled: bool = True, is_finished: bool = True) -> bool:
+    """Save a prediction if it is the first in its lesson. Return False if another one is stored.
+
+    `is_finished` tells whether the learner has reached the last step. A finished lesson stays so.
+    """
     with _editing() as progress:
+        is_new = name not in progress.lessons and name not in progress.results
+        if is_finished and name in progress.unfinished:
+            progress.unfinished.remove(name)
+        elif is_new and not is_finished:
+            progress.unfinished.append(name)
         if name in progress.lessons:
             return progress.lessons[name] == choice
         # Early releases saved only the result. A choice with another result cannot have been the first.

@@ -283,6 +283,7 @@ class _LessonSession:
         else:
             first = self._watch(None)
             self._show(lesson_pages.reasons(self._lesson, predicted))
+            self._save_progress(predicted, is_finished=True)
             self._run_variants(first)
             for line in lesson_pages.commands(self._lesson):
                 print(line)
@@ -323,7 +324,7 @@ class _LessonSession:
 
         self._show(lesson_pages.question(self._heading, self._lesson, changed_settings(self._scenario)))
         predicted = self._prediction(self._lesson.choices)
-        self._save_progress(predicted)
+        self._save_progress(predicted, is_finished=False)
         return predicted
 
     def _prediction(self, choices: Sequence[str]) -> str:
@@ -347,15 +348,22 @@ class _LessonSession:
                 raise typer.Exit(USAGE)
             given = None
 
-    def _save_progress(self, predicted: str) -> None:
+    def _save_progress(self, predicted: str, *, is_finished: bool) -> None:
         """Save the prediction, unless the lesson was answered before."""
         from fencepost.course.progress import save_choice
 
         try:
             is_right = predicted == self._lesson.answer
-            save_choice(self._file.name, predicted, is_right=is_right, is_bundled=bool(self._file.number))
+            save_choice(
+                self._file.name,
+                predicted,
+                is_right=is_right,
+                is_bundled=bool(self._file.number),
+                is_finished=is_finished,
+            )
         except LabError as error:
-            typer.echo(f"Could not save your progress: {error}", err=True)
+            if is_finished:  # once is enough
+                typer.echo(f"Could not save your progress: {error}", err=True)
 
     # --- running -----------------------------------------------------------------------------------
 

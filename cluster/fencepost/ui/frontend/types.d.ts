@@ -161,6 +161,8 @@ type SavedAnswer = {
   name: string;
   answer: unknown;
   is_solved: boolean;
+  /** For a prediction: whether its lesson's last step was reached. Earlier releases left it out. */
+  is_finished?: boolean;
   time_ms: number;
   /** The versions that a draft is based on. */
   replaces?: number[];

@@ -2,6 +2,7 @@
 
 POST /api/progress    {"section": ..., "name": ..., "answer": ..., "is_solved": ..., "time_ms": ...}
 
+A prediction is sent again with `is_finished` at its lesson's last step.
 A draft also has `replaces`, the versions that it is based on. The response has `is_rejected` if another tab has saved a
 prediction or a draft first.
 """
@@ -28,6 +29,8 @@ class _Submission(BaseModel):
 class _Prediction(_Submission):
     section: Literal["lessons"]
     answer: str
+    is_finished: bool = True
+    """An answer that an earlier release left in the browser had finished its lesson."""
 
 
 class _Parts(_Submission):
@@ -56,7 +59,10 @@ def _save(given: _Body) -> bool:
     if isinstance(given, _Prediction):
         lesson = bundled_entry(given.name, "lesson")
         choice = lesson.get("former", {}).get(given.answer, given.answer)
-        return save_choice(given.name, choice, is_right=choice == lesson.get("answer"), is_bundled=bool(lesson))
+        is_right = choice == lesson.get("answer")
+        return save_choice(
+            given.name, choice, is_right=is_right, is_bundled=bool(lesson), is_finished=given.is_finished
+        )
     if given.section == "drafts" and given.replaces is not None:
         return save_draft(given.name, given.answer, time_ms=given.time_ms or 0, replaces=given.replaces)
     is_bundled = bool(bundled_entry(given.name, "exercise"))

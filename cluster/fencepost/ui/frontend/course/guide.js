@@ -9,7 +9,7 @@ import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { branchMenu, branchPrediction, isBranch, predictBranch } from "./branches.js";
 import { exercisePanel } from "./exercise.js";
-import { choiceIn, courseOrder, entryOf, resultOf, saveAnswer } from "./progress.js";
+import { choiceIn, courseOrder, entryOf, finishLesson, resultOf, savePrediction } from "./progress.js";
 import { answerPanel, questionOf } from "./question.js";
 
 /** @typedef {{kind: "predict" | "moment" | "watch" | "answer" | "change" | "branches" | "finish", moment?: Moment}} Step */
@@ -183,7 +183,7 @@ function question(session, lesson) {
   const choose = (choice) => {
     session.guideStep = 0;
     if (isBranch(session)) predictBranch(session, choice);
-    else saveAnswer("lessons", name, choice);
+    else savePrediction(name, choice);
     session.update();
   };
   return [
@@ -325,6 +325,7 @@ export function guide(session) {
     return [title, exercisePanel(session, nextLesson(session, "outline"))];
   }
   const { steps, index, step, mustPredict } = position(session);
+  if (step.kind === "finish") finishLesson(nameOf(session));
   const variant = variantOf(session);
   const mustChange = step.kind === "change" && !session.other;
   const isReady = Boolean(player.end || steps[index + 1]?.moment);

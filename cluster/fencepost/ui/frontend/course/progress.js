@@ -6,7 +6,15 @@ import { browserDrafts, Draft, setAside } from "./drafts.js";
 import { inTurn, outbox, send, sendUnsent, showProblem, unsentAnswer, unsentAnswers } from "./outbox.js";
 
 const STORE = embedded ? "fencepost-course" : "fencepost-lessons";
-const SECTIONS = /** @type {const} */ (["lessons", "exercises", "assignments", "drafts", "solved", "passed"]);
+const SECTIONS = /** @type {const} */ ([
+  "lessons",
+  "exercises",
+  "assignments",
+  "drafts",
+  "solved",
+  "passed",
+  "unfinished",
+]);
 /** The section that lists the correct answers of another. @type {Record<string, "solved" | "passed" | undefined>} */
 const CORRECT = { exercises: "solved", assignments: "passed" };
 
@@ -45,9 +53,16 @@ function put(section, name, value) {
 }
 
 /** Keeps an answer, unless it follows a first prediction or would replace a correct answer. @param {SavedAnswer} given */
-function keep({ section, name, answer, is_solved, time_ms }) {
+function keep({ section, name, answer, is_solved, is_finished = true, time_ms }) {
   const correct = CORRECT[section];
-  if (section === "lessons" && saved(section, name) !== undefined) return false;
+  if (section === "lessons") {
+    const isRepeated = saved(section, name) !== undefined;
+    const isNew = !isRepeated && course.library?.progress?.results[name] === undefined;
+    const finishes = is_finished && Boolean(saved("unfinished", name));
+    if (finishes) put("unfinished", name, undefined);
+    else if (isNew && !is_finished) put("unfinished", name, true);
+    if (isRepeated) return finishes;
+  }
   if (correct && !is_solved && saved(correct, name)) return false;
   put(section, name, answer);
   if (section === "drafts") draftVersions.set(name, time_ms);
@@ -64,10 +79,19 @@ function nextTimeMs() {
 }
 
 /** @param {"lessons" | "exercises" | "assignments"} section @param {string} name @param {unknown} answer */
-export function saveAnswer(section, name, answer, isSolved = false) {
-  const given = { section, name: embedded ? name : stemOf(name), answer, is_solved: isSolved, time_ms: nextTimeMs() };
+export function saveAnswer(section, name, answer, isSolved = false, details = {}) {
+  const stored = embedded ? name : stemOf(name);
+  const given = { section, name: stored, answer, is_solved: isSolved, time_ms: nextTimeMs(), ...details };
   for (const unsent of unsentAnswers()) if (!embedded && unsent.section === "lessons") keep(unsent); // another tab's
   if (keep(given) && !embedded) send(given);
+}
+
+/** @param {string} name @param {string} choice */
+export const savePrediction = (name, choice) => saveAnswer("lessons", name, choice, false, { is_finished: false });
+
+/** Completes a lesson that has a prediction. @param {string} name */
+export function finishLesson(name) {
+  if (saved("unfinished", name)) saveAnswer("lessons", name, saved("lessons", name), false, { is_finished: true });
 }
 
 /** The server's drafts. A version is the time of a save. @type {import("./drafts.js").DraftStore} */
@@ -168,7 +192,10 @@ export const resultOf = ({ name, answer }) =>
   course.library?.progress?.results[name] ??
   (choiceIn(name) === undefined ? undefined : choiceIn(name) === answer);
 /** @param {LibraryEntry} entry */
-export const isDone = (entry) => (entry.kind === "exercise" ? resultOf(entry) === true : resultOf(entry) !== undefined);
+export const isDone = (entry) =>
+  entry.kind === "exercise"
+    ? resultOf(entry) === true
+    : resultOf(entry) !== undefined && !saved("unfinished", entry.name);
 
 /** @param {string} name @param {Record<string, string>} parts */
 export const saveAttempt = (name, parts, isSolved = false) => saveAnswer("exercises", name, parts, isSolved);
