@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withLossTotals } from "../../../cluster/fencepost/ui/frontend/app/timeline.js";
+import { fittingLabel, markGroups, withLossTotals } from "../../../cluster/fencepost/ui/frontend/app/timeline.js";
 import { Player } from "../../../cluster/fencepost/ui/frontend/model/player.js";
 import { brokerWrittenBy } from "../../../cluster/fencepost/ui/frontend/model/state.js";
 
@@ -52,4 +52,26 @@ test("producers with the same client ID have their own arrows", () => {
 test("a page that has seen no write follows the producer's connections", () => {
   assert.equal(arrow([{ [AT_OLD]: 0 }], [AT_OLD]), "b1");
   assert.equal(arrow([{ [AT_OLD]: 0, [AT_NEW]: 0 }], [AT_OLD, AT_NEW]), "b2");
+});
+
+test("a row of marks shows the last state and the first action, and keeps every text", () => {
+  const texts = { isr: ["ISR 2 of 3", "ISR 1 of 3"], fault: ["kill b2", "kill b3"] };
+  const marks = Object.entries(texts).flatMap(([kind, all]) => all.map((text) => ({ t: 1, kind, text })));
+  const [group] = markGroups(marks, (t) => t);
+  assert.deepEqual(
+    group.marks.map((mark) => [mark.text, mark.texts]),
+    [
+      ["ISR 1 of 3", texts.isr],
+      ["kill b2", texts.fault],
+    ],
+  );
+});
+
+test("a label is whole, or has enough whole words, or is left out", () => {
+  for (const text of ["kill b1", "set p1 to acks=1", "partition b1 and p1 from the rest; kill b2"])
+    for (let room = -1; room < 50; room += 0.5) {
+      const label = fittingLabel(text, room);
+      if (room >= text.length) assert.equal(label, text);
+      else if (label) assert.ok(label.length > 20 && label.length <= room && /^[ ;]/.test(text.slice(label.length - 1)));
+    }
 });

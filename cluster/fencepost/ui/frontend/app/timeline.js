@@ -1,7 +1,7 @@
 // The timeline: marks, and the lanes that the current view supplies.
 
 import { h } from "../draw/dom.js";
-import { crossPath, Drawing, diamondPath, textWidth } from "../draw/drawing.js";
+import { crossPath, Drawing, diamondPath } from "../draw/drawing.js";
 import { SECOND, seconds, shorten, shortenStart } from "../format.js";
 import { faultsOf } from "../model/state.js";
 import { overtimeOf, timeAxis } from "../model/time-axis.js";
@@ -9,6 +9,10 @@ import { overtimeOf, timeAxis } from "../model/time-axis.js";
 /** @typedef {{start: number, end: number}} Period */
 
 const LANE = 17;
+const SHORTENED_LENGTH_MIN = 20;
+const TOOLTIP_LINES_MAX = 8;
+/** The other kinds of mark are changes of state. */
+const ACTIONS = ["fault", "heal", "step"];
 const CIRCLE = "M-4 0a4 4 0 1 0 8 0a4 4 0 1 0 -8 0";
 /** Most important first. @type {Record<string, string>} */
 const SIGNS = {
@@ -76,18 +80,36 @@ export function withLossTotals(marks) {
   });
 }
 
-/** Marks that would overlap are drawn in a row. @param {Drawing} d @param {Session} session @param {(t: number) => number} x @param {Period} range */
-function drawMarks(d, session, x, { start, end }) {
-  /** @type {{x: number, marks: Mark[]}[]} */ const groups = [];
-  for (const mark of withLossTotals(session.marks).filter(({ t }) => start <= t && t <= end)) {
-    const group = groups.at(-1);
+/** A label that is cut short keeps whole words, and enough of them to be understood. Otherwise it is empty. @param {string} text @param {number} characters */
+export function fittingLabel(text, characters) {
+  if (text.length <= characters) return text;
+  const words = text.slice(0, Math.max(0, text.lastIndexOf(" ", characters - 1))).replace(/[,;:]$/, "");
+  return words.length >= SHORTENED_LENGTH_MIN ? `${words}…` : "";
+}
+
+/**
+ * Marks that would overlap form a row, with one of each kind: the first action, or the last state.
+ * @param {Mark[]} marks @param {(t: number) => number} x
+ */
+export function markGroups(marks, x) {
+  /** @type {{x: number, marks: (Mark & {texts: string[]})[]}[]} */ const groups = [];
+  for (const one of marks) {
+    const [group, mark] = [groups.at(-1), { ...one, texts: [one.text] }];
+    const earlier = group?.marks.find((other) => other.kind === mark.kind);
     if (!group || x(mark.t) - group.x >= 14 * group.marks.length) groups.push({ x: x(mark.t), marks: [mark] });
-    else if (!group.marks.some((other) => other.kind === mark.kind)) group.marks.push(mark);
-    else if (mark.kind === "loss") group.marks = group.marks.map((other) => (other.kind === "loss" ? mark : other));
+    else if (!earlier) group.marks.push(mark);
+    else Object.assign(earlier, ACTIONS.includes(mark.kind) ? {} : one, { texts: [...earlier.texts, one.text] });
   }
+  return groups;
+}
+
+/** @param {Drawing} d @param {Session} session @param {(t: number) => number} x @param {Period} range */
+function drawMarks(d, session, x, { start, end }) {
+  const shown = withLossTotals(session.marks).filter(({ t }) => start <= t && t <= end);
+  const groups = markGroups(shown, x);
   const order = Object.keys(SIGNS);
   for (const [g, group] of groups.entries()) {
-    for (const [i, { kind, text, index }] of group.marks.entries()) {
+    for (const [i, { kind, texts, index }] of group.marks.entries()) {
       const props = {
         class: `sign ${kind}`,
         transform: `translate(${Math.min(d.width - 6, group.x + i * 14)} 9)`,
@@ -97,7 +119,7 @@ function drawMarks(d, session, x, { start, end }) {
         "nodes",
         "g",
         props,
-        h("title", {}, text),
+        h("title", {}, texts.slice(-TOOLTIP_LINES_MAX).join("\n")),
         h("rect", { x: -7, y: -9, width: 14, height: 18 }),
         h("path", { d: SIGNS[kind] }),
       );
@@ -105,13 +127,8 @@ function drawMarks(d, session, x, { start, end }) {
     const [main] = group.marks.toSorted((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
     const from = group.x + group.marks.length * 14 - 4;
     const space = (groups[g + 1]?.x ?? d.width) - from - 8;
-    if (space > Math.min(70, textWidth(main.text, 12)))
-      d.text(
-        from,
-        13,
-        shorten(main.text, space / 6.4),
-        `small ${["loss", "fault"].includes(main.kind) ? main.kind : "soft"}`,
-      );
+    const label = fittingLabel(main.text, space / 6.4);
+    if (label) d.text(from, 13, label, `small ${["loss", "fault"].includes(main.kind) ? main.kind : "soft"}`);
   }
 }
 
@@ -164,9 +181,11 @@ function drawTracks(scenes, width, x, range, marksName) {
       const least = tone === "tick" || tone === "hatched" ? 0 : 0.5;
       if (to < Math.max(player.start, range.start) || from > range.end || size < least || x(to) < drawn + 2) continue;
       drawn = x(to);
-      d.rect(x(from), y, Math.max(1.5, size - 1), LANE - 3, `band ${tone}`);
+      const box = { x: x(from), y, width: Math.max(1.5, size - 1), height: LANE - 3 };
       const room = (size - 6) / 6.5;
-      if (size > 24) d.text(x(from) + 4, y + 11, shorten(text.length > room ? short : text, room), `small ${tone}`);
+      const label = fittingLabel(text.length > room ? short : text, room);
+      d.add("cells", "rect", { ...box, class: `band ${tone}` }, ...(label === text ? [] : [h("title", {}, text)]));
+      if (label) d.text(x(from) + 4, y + 11, label, `small inert ${tone}`);
     }
     y += LANE;
   }
