@@ -425,3 +425,39 @@ def test_change_that_timed_out_is_unknown_until_the_cluster_shows_it(page, start
     expect(notices).to_contain_text("Confirmed: late was created.", timeout=60_000)
     click(page, "Dismiss")
     expect(notices).to_be_empty()
+
+
+@pytest.mark.extended
+def test_reset_names_its_topic_and_leaves_no_trace_of_what_was_deleted(page, tmp_path, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
+    dialog = page.locator("dialog")
+    with running_cluster("-n", "1", "--ui", "--topic=a:1:1", "--topic=b:1:1") as (config, url):
+        page.goto(f"{url}#view=messages")
+        click(page, "New topic")
+        page.get_by_label("Name").fill("c")
+        dialog.get_by_label("Partitions", exact=True).fill("2.5")
+        expect(dialog).to_contain_text("Partitions must be a whole number from 1 to 10000.")
+        click(page, "Cancel")
+        producer = Producer(config)
+        for topic in "ab":
+            producer.produce(topic, "tea")
+        assert producer.flush(60) == 0
+        with closing(Consumer({**config, "group.id": "both"})) as consumer:
+            consumer.commit(offsets=[TopicPartition(topic, 0, 1) for topic in "ab"], asynchronous=False)
+        page.locator(".messages tbody tr").first.click()
+        click(page, "Move a group to here…")
+        expect(dialog).to_contain_text("Its offsets in b stay as they are.")
+        click(page, "Reset offsets")
+        notice = page.locator(".notice", has_text="Reset the offsets of both in a-0.").bounding_box()
+        assert notice["x"] + notice["width"] < page.get_by_label("Selected record").bounding_box()["x"]
+
+        is_charted = "() => session.player.latest('metrics').some(({ name }) => name.endsWith('of both'))"
+        page.wait_for_function(is_charted)
+        show(page, "Topic")
+        expect(page.locator("#stage")).to_contain_text(re.compile(r"1 record, \d+ bytes"))
+        cluster = {"brokers": 1, "controllers": 1, "topics": {"a": {}}}
+        (tmp_path / "a.yaml").write_text(yaml.safe_dump({"lab": "v2", "name": "a", "cluster": cluster}))
+        fencepost("up", "-d", "--reset", "--adopt", "--from", str(tmp_path / "a.yaml"))
+        page.wait_for_function(f"() => !({is_charted})()")
+        expect(page.locator("#stage")).to_contain_text("next offset 0")
+        expect(page.locator("#stage")).not_to_contain_text(re.compile(r"1 record, \d+ bytes|tea"))

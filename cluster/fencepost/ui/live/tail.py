@@ -76,6 +76,7 @@ async def _follow(name: str, recording: Recording, shown: ShownPartitions | None
     past, origin_s = EarlierMeasurements(opened_s, memory), time.monotonic()
     status = await asyncio.to_thread(send_command, name, "ps")
     head = {"name": name, "target": "live", "bootstrap": status["bootstrap"], "opened_ms": round(opened_s * 1000)}
+    head["cluster_id"] = status["cluster_id"]
     if "unsupported_faults" in status:
         head["unsupported_faults"] = status["unsupported_faults"]
     recording.add({"head": head})

@@ -8,7 +8,7 @@ internal/NAME    for a count of partitions, the part of it that is due to intern
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from itertools import islice
 from typing import Any
 
@@ -71,7 +71,10 @@ class MetricFold:
         return [frame for frame in map(self._sample, due[:_IDLE_SAMPLES_MAX]) if frame.changes]
 
     def _forget(self, gone: DeletedNames) -> None:
-        for name in map(_LAG_NAME.format, gone.groups):
+        self._remove_lags(gone.groups)
+
+    def _remove_lags(self, groups: Iterable[str]) -> None:
+        for name in map(_LAG_NAME.format, groups):
             self._described.pop(name, None)
             self._out.put(f"metric/{name}", None)
         self._put_descriptions()
@@ -111,6 +114,11 @@ class MetricFold:
 
     def _sample_lag(self, group: str) -> None:
         name, lag = _LAG_NAME.format(group), self._out.cluster.group_lag(group)
+        is_live = self._start_us is None  # the charts of a run also show its past
+        if is_live and self._out.cluster.groups[group].is_deleted:
+            if name in self._described:
+                self._remove_lags([group])
+            return
         if lag is not None and name not in self._described:
             self._describe(name, "records", "Records beyond the group's committed offsets. It drops at each commit.")
         self._out.put(f"metric/{name}", lag)

@@ -24,6 +24,15 @@ const OBSTACLE_MS = 1500;
 
 let opened = 0;
 
+/** Describes the dialog's first number that is not allowed, if it has one. */
+function numberProblem() {
+  const numbers = /** @type {HTMLInputElement[]} */ ([...dialog().querySelectorAll("input[type=number]")]);
+  const input = numbers.find(({ validity }) => !validity.valid && !validity.valueMissing);
+  if (!input) return "";
+  const range = input.max ? `from ${input.min} to ${input.max}` : `of at least ${input.min}`;
+  return `${input.labels?.[0]?.textContent} must be a whole number ${range}.`;
+}
+
 /** @param {Brokers} brokers @param {Action} action */
 export function openAction(brokers, action) {
   const { title, route, verb, isDestructive, changesRecords = false, fields, body, confirms, done } = action;
@@ -66,6 +75,10 @@ export function openAction(brokers, action) {
   async function loadPreview(edit) {
     const isCurrent = () => edit === state.edits && isOpen();
     if (!isCurrent()) return;
+    if (numberProblem()) {
+      Object.assign(state, { preview: null, problem: numberProblem(), isStale: false });
+      return draw();
+    }
     const outcome = await Promise.resolve(body() && request(brokers.path(route), body())).then(
       (preview) => ({ preview, problem: "" }),
       (error) => ({ preview: null, problem: explain(error) }),

@@ -47,6 +47,12 @@ export function openReset(brokers, given) {
     topic: given.topic ?? topics[0]?.name,
   };
   const partitionCount = () => topics.find(({ name }) => name === form.topic)?.partitions ?? 0;
+  const scope = () => (form.partition === "" ? form.topic : `${form.topic}-${form.partition}`);
+  function otherTopicsText() {
+    const read = groups.find(({ name }) => name === form.group)?.offsets.map(({ topic }) => topic);
+    const others = [...new Set(read)].filter((topic) => topic !== form.topic);
+    return others.length ? `Its offsets in ${listed(others, 4)} stay as they are.` : "";
+  }
   openAction(brokers, {
     title: "Reset a group's offsets",
     route: "reset-group",
@@ -83,6 +89,7 @@ export function openReset(brokers, given) {
           samplesOf(session)?.some(({ group }) => group === form.group) &&
           stopSamplesButton(session),
         preview && table(["Partition", "Now", "Afterwards", "Effect"], preview.moves.map(moveRow), { class: "ruled" }),
+        preview && otherTopicsText() && h("p", {}, otherTopicsText()),
       ];
     },
     body() {
@@ -95,7 +102,7 @@ export function openReset(brokers, given) {
     confirms: ({ moves }) => ({
       previewed: Object.fromEntries(moves.map((/** @type {Json} */ { partition, to }) => [partition, to])),
     }),
-    done: () => `Reset the offsets of ${form.group}.`,
+    done: () => `Reset the offsets of ${form.group} in ${scope()}. ${otherTopicsText()}`.trim(),
   });
 }
 

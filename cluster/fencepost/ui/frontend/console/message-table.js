@@ -3,7 +3,7 @@
 import { button, h } from "../draw/dom.js";
 import { count } from "../format.js";
 import { placeKey } from "../model/records.js";
-import { numberOf } from "../model/state.js";
+import { deletionTime, numberOf } from "../model/state.js";
 import { brokersOf, perSession } from "./brokers.js";
 import { problemList, timeText } from "./controls.js";
 import { Pager } from "./pager.js";
@@ -75,7 +75,7 @@ const previewOf = perSession((session) => new Pager(brokersOf(session)));
 export function newestRecords({ session, focus: topic }, selected) {
   const pager = previewOf(session);
   const within = selected && { [numberOf(selected.partition)]: [0, selected.offset + 1] };
-  pager.show({ topic, size: PREVIEW_ROWS, within }, true);
+  pager.show({ topic, size: PREVIEW_ROWS, within }, true, String(deletionTime(session.player, `${topic}-0`)));
   const open = (place = session.selected) => {
     session.select(place);
     session.show("messages", topic);

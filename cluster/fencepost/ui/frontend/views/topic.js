@@ -12,6 +12,7 @@ import {
   clientsOf,
   compactedCount,
   contentText,
+  deletionTime,
   finalEnd,
   names,
   numberOf,
@@ -72,7 +73,10 @@ function rowOf({ player, get }, name, producer) {
       );
   const batches = records.batches(name);
   const appended = bisect(batches, (batch) => batch.t <= time);
-  const recentBatches = batches.slice(Math.max(0, appended - 50), appended);
+  const deleted = deletionTime(player, name);
+  const recentBatches = batches
+    .slice(Math.max(0, appended - 50), appended)
+    .filter((batch) => batch.t > deleted || time < deleted);
   return {
     partition,
     pending,
