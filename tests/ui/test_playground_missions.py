@@ -165,6 +165,13 @@ def test_leader_is_not_said_to_wait_for_followers_that_it_no_longer_needs():
 
 
 @pytest.mark.thorough
+def test_leader_is_said_to_wait_for_every_follower_that_is_down():
+    with closing(Page("mission", "lose-an-order")) as page:
+        page.play([(1, "acks p1 1"), (2.5, "kill b2"), (4.5, "kill b3")], 7)
+    assert page.state["topic/orders/plain-headline"][0].startswith("b1 is waiting for b2 and b3")
+
+
+@pytest.mark.thorough
 def test_teachers_mission_rejects_an_action_that_it_does_not_allow(tmp_path):
     with closing(Page("mission", own_mission(tmp_path, {"verbs": ["kill"]}))) as page:
         with pytest.raises(ScenarioError, match="stop is not allowed here"):

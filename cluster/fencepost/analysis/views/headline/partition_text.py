@@ -321,7 +321,8 @@ def _stall(now: PartitionStatus) -> str:
 
 
 def _awaited(now: PartitionStatus) -> str:
-    return listed(now.waits.lacking) if now.waits.lacking else "the ISR"
+    """A follower that has the oldest waiting record, but cannot fetch, holds up the later ones."""
+    return listed(sorted({*now.waits.lacking, *now.absent})) if now.waits.lacking else "the ISR"
 
 
 def _absence(now: PartitionStatus) -> str:
