@@ -80,8 +80,8 @@ def test_grading_stops_at_the_first_counterexample():
     graded = grade(*exercise_of(3), runs.append)
     assert (graded.solved, graded.seed, runs) == (False, 1, [1])
     assert graded.unmet == [
-        f"no order is lost. {graded.result.lost} of 20 acknowledged records were lost.",
-        f"no order is stored twice. The log has {graded.result.duplicates} duplicates.",
+        f'The goal "no order is lost" is not met. {graded.result.lost} of 20 acknowledged records were lost.',
+        f'The goal "no order is stored twice" is not met. The log has {graded.result.duplicates} duplicates.',
     ]
 
 
@@ -90,9 +90,9 @@ def test_grading_stops_at_the_first_counterexample():
 @pytest.mark.parametrize(
     ("number", "wrong", "text"),
     [
-        (1, "reject-all-records", r"^the cluster recovers .* can be read\. orders-0 rejects writes: \w+\.$"),
-        (2, "kill-everything", r"is lost\. The goal needs the number of lost records to be above 0, but it was 0\."),
-        (3, "never-retry", r"is acknowledged\. \d+ of 20 sends of p1 had an unknown outcome\.$"),
+        (1, "reject-all-records", r"the cluster recovers .* be read. is not met\. orders-0 rejects writes: \w+\.$"),
+        (2, "kill-everything", r"is not met\. The goal needs the number of lost records to be above 0, but it was 0\."),
+        (3, "never-retry", r"is acknowledged. is not met\. \d+ of 20 sends of p1 had an unknown outcome\.$"),
         (4, "smaller-batches", r"records that worker read to be at least 60, but it was 57\.$"),
         (4, "only-commit-after", r"the committed offset of g1 to be 60, but it was 0\.$"),
         (6, "unclean-election", r"the metric Unclean\w+ never to be above 0, but at [\d.]+ s it was 1\."),
@@ -229,4 +229,4 @@ def test_students_copy_has_no_solution_wrong_answers_or_variants():
 
 def test_feedback_on_a_fault_that_missed_does_not_advise_editing_its_step():
     (check,) = checks_of_steps([], ["step crash hit nothing"], [])
-    assert feedback(check, None) == "faults. The run cannot show it: step crash hit nothing."
+    assert feedback(check, None) == 'The goal "faults" is not met. The run cannot show it: step crash hit nothing.'

@@ -445,7 +445,7 @@ def test_an_exercise_is_shown_without_its_solution(page: Page, address: str, tmp
     )
     expect(page.locator("#task")).to_have_text("Lose none")
     assert "Secret" not in page.evaluate("JSON.stringify(session.player.head)")
-    for answer, grade in (("[", "Correct it"), ("acks=1", "Not met: durable"), ("all", "✓ Solved (2 runs).Secret")):
+    for answer, grade in (("[", "Correct it"), ("acks=1", '"durable" is not met'), ("all", "✓ Solved (2 runs).Secret")):
         page.locator("textarea").fill(answer)
         click(page, "Check answer")
         expect(page.locator("#grade")).to_contain_text(grade)

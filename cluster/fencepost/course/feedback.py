@@ -35,8 +35,9 @@ _TERMS = {
 def feedback(check: CheckResult, result: RunResult) -> str:
     """Return the goal that a check stands for, followed by what the run did instead."""
     if check.id == "recovered":  # every run has this check, and its statement is already in words
-        return f"{check.statement}. {check.detail}."
-    return f"{check.id.replace('-', ' ')}. {_finding(check, result)}"
+        return f'The goal "{check.statement}" is not met. {check.detail}.'
+    goal = check.id.replace("-", " ")
+    return f'The goal "{goal}" is not met. {_finding(check, result)}'
 
 
 def _finding(check: CheckResult, result: RunResult) -> str:

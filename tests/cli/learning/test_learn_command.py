@@ -279,7 +279,8 @@ def test_exercise_is_shown_and_graded(tmp_path: Path) -> None:
     unsolved = learn(tmp_path, "task.yaml", "--answer", "task.yaml")
     assert unsolved.returncode == 1 and "✖ Not yet: this run did not meet the goal." in unsolved.stdout
     assert re.search(
-        r"✖ durable\. \d+ of \d+ acknowledged records were lost\.\nReport: runs/own-lesson/", unsolved.stdout
+        r"✖ The goal .durable. is not met\. \d+ of \d+ acknowledged records were\s+lost\.\nReport: runs/own-lesson/",
+        unsolved.stdout,
     )
     solved = learn(tmp_path, "task.yaml", "--answer", "mine.yaml", "--no-report")
     assert solved.returncode == 0, solved.stdout + solved.stderr

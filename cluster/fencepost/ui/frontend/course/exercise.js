@@ -95,7 +95,7 @@ function feedback(session, shown) {
   if (status) return h("p", {}, status);
   if (problem) return h("p.loss", {}, !isCurrent && "Before your changes: ", problem);
   if (!grade) return null;
-  const unmet = grade.unmet.map((goal) => h("p", {}, `Not met: ${goal}`));
+  const unmet = grade.unmet.map((goal) => h("p", {}, goal));
   const showRun = () => {
     attempt.isReopened = false;
     openRun(session, grade);
