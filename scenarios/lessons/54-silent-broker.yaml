@@ -36,7 +36,9 @@ lesson:
       focus: orders-0
       point: p1
       messages: nodes=p1 apis=Produce,Metadata from=-5ms
-      text: b2 is elected, and p1's next Metadata request finds it. The records waited about nine seconds.
+      text: >-
+        b2 is elected, and p1's next Metadata request finds it. The 9 s count from b1's last heartbeat, not from its
+        crash, so the timeline shows a little less.
       check: [leader(orders-0) == b2, "latency(p1, max) > 7s", "latency(p1, max) < 12s"]
     - after: cut + 20s
       decides: true

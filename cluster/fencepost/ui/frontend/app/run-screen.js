@@ -245,7 +245,7 @@ export function runScreen(session, space, actions = runLinks(session)) {
   }
   const lesson = stageLesson(session);
   const isGuided = Boolean(lesson?.isGuided);
-  if (!isGuided) followLostRecord(session);
+  if (!lesson) followLostRecord(session); // beside a lesson's guide, its panel would not fit above the figures
   const hasFigures = other && !lesson?.hasFigures;
   const settings = other ? "" : lesson?.settings.join(" · "); // they are those of one run
   const width = other && space.width >= NARROW ? (space.width - 24) / 2 : space.width;
