@@ -11,7 +11,7 @@ from tests.ui.lesson_page import advance, rendered, run_change
 from tests.ui.progress_page import pytestmark, reset, wait_until_saved  # noqa: F401
 from tests.ui.run_page import click
 
-from fencepost.course.progress import load_progress, save_answer
+from fencepost.course.progress import learned, load_progress, save_answer
 
 CONFIG = "cluster/topics/orders/config"
 
@@ -134,7 +134,7 @@ def test_wrong_answer_opens_where_its_check_fails(page, visit):
     visit("scenario=keep-writing&predict=1")
     page.locator("#answer textarea").fill("min.insync.replicas=3")
     click(page, "Check answer")
-    expect(page.locator("#grade")).to_contain_text("Not met: the producer keeps writing")
+    expect(page.locator("#grade")).to_contain_text('The goal "the producer keeps writing')
     expect(page.locator("#grade")).to_contain_text("acknowledged to p1 to be above 2, but it was 0.")
     page.wait_for_function("() => session.player.isComplete")
     expect(page.locator("#clock")).to_contain_text("14.0")
@@ -161,7 +161,7 @@ def test_wrong_answer_opens_on_the_harm_that_its_verdict_names(page, visit, exer
 def test_home_page_counts_the_missions_and_leads_to_the_next(page, visit):
     save_answer("exercises", "spread-keys", {}, is_solved=True)
     visit("")
-    expect(page.get_by_role("link", name="Missions: 1 of 10 solved")).to_have_attribute(
+    expect(page.get_by_role("link", name="Missions: 1 of 11 solved")).to_have_attribute(
         "href", re.compile("fall-behind")
     )
 
@@ -238,8 +238,10 @@ def test_headline_and_picture_give_one_number_of_lost_records(page, visit):
 def test_feedback_says_how_many_records_were_lost_and_repeated(page, visit):
     visit("scenario=each-order-once&predict=1")
     click(page, "Check answer")
-    expect(page.locator("#grade")).to_contain_text(re.compile(r"is lost\. \d+ of 20 acknowledged records were lost\."))
-    expect(page.locator("#grade")).to_contain_text(re.compile(r"stored twice\. The log has \d+ duplicates\."))
+    expect(page.locator("#grade")).to_contain_text(re.compile(r"not met\. \d+ of 20 acknowledged records were lost\."))
+    expect(page.locator("#grade")).to_contain_text(
+        re.compile(r"stored twice. is not met\. The log has \d+ duplicates\.")
+    )
 
 
 def test_progress_is_not_exported_without_a_name(page, visit):
@@ -248,3 +250,74 @@ def test_progress_is_not_exported_without_a_name(page, visit):
     page.get_by_label("Your name").fill("   ")
     click(page, "Download")
     expect(page.locator("dialog [role=alert]")).to_contain_text("Enter your name")
+
+
+@pytest.mark.extended
+def test_last_step_of_a_lesson_opens_no_panel_behind_the_figures(page, visit):
+    visit("scenario=acks-1-loses&predict=1")
+    page.locator("button.choice").first.click()
+    run_change(page)
+    advance(page)
+    expect(page.locator("#differences")).to_be_visible()
+    expect(page.locator("#stage")).not_to_contain_text("Outcome:")
+
+
+PHONE = {"width": 375, "height": 667}
+
+
+@pytest.mark.parametrize(
+    "size", [{"width": 1280, "height": 800}, pytest.param(PHONE, marks=pytest.mark.extended)], ids=["laptop", "phone"]
+)
+def test_invoice_is_lost_and_then_kept_with_the_controls_of_the_picture(page, visit, size):
+    def press(name):
+        done = page.evaluate("session.status.actions.length")
+        page.get_by_role("button", name=name).click()
+        page.wait_for_function("(done) => session.status.actions.length > done && !session.isWaiting", arg=done)
+
+    def reach(goals, headline, at_s):
+        page.evaluate("(t) => session.restore(null, new URLSearchParams({ t }))", at_s)
+        page.wait_for_function("(at) => session.elapsed >= at * 1e6 && !session.isWaiting", arg=at_s)
+        expect(page.locator("#goals [aria-label='Reached:']")).to_have_count(goals)
+        expect(page.locator("#headline")).to_contain_text(headline)
+        assert illegible(page) == []
+
+    page.set_viewport_size(size)
+    visit("playground=mission&scenario=lose-an-invoice#t=1.5")
+    page.wait_for_selector("#goals")
+    reach(1, "whose output it has not sent", 7.5)
+    press("Crash and restart")
+    reach(2, "is lost", 9.5)
+    press("after work")
+    reach(3, "once its output is stored", 12.5)
+    press("Crash and restart")
+    reach(5, "once its output is stored", 17.5)
+    expect(page.locator("#solved")).to_be_visible()
+
+
+def test_lesson_is_completed_at_its_last_step(page, visit):
+    cell = page.locator(".cells a.lesson").first
+
+    def is_completed():
+        wait_until_saved(page)
+        visit("")
+        return "done" in cell.get_attribute("class"), bool(learned())
+
+    visit("")
+    cell.click()
+    page.locator("button.choice").first.click()
+    assert is_completed() == (False, False)
+    page.locator(".chapters").get_by_role("link", name="Start", exact=True).first.click()
+    expect(page.locator(".choice[aria-pressed=true]")).to_have_count(1)
+    page.wait_for_function("() => session.player.isComplete")
+    while page.locator("#next").count():
+        advance(page)
+    assert is_completed() == (True, True)
+
+
+@pytest.mark.extended
+def test_phone_shows_every_choice_of_a_prediction(page, visit):
+    page.set_viewport_size(PHONE)
+    visit("scenario=silent-broker&predict=1")
+    expect(page.locator("button.choice")).to_have_count(3)
+    for choice in page.locator("button.choice").all():
+        expect(choice).to_be_in_viewport(ratio=1)

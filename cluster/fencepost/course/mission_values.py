@@ -14,13 +14,13 @@ from fencepost.analysis.cluster import quorum_values
 from fencepost.analysis.views.frames import Frame, Frames
 from fencepost.base.units import US_PER_SECOND
 from fencepost.client.producer.murmur2 import key_hash
+from fencepost.course.mission_copies import CRASHED, CopierOutput
 from fencepost.scenario.language.conditions.comparisons import Value
 from fencepost.scenario.language.conditions.expressions import ExtraValue
 from fencepost.scenario.language.keys.reconfiguration import Reconfiguration
 from fencepost.scenario.language.planning.plan import Plan
 
 _RUNNING = (None, "running", "started", "resumed")
-_CRASHED = ("killed", "crashed", "powered-off")
 
 Names = tuple[str, ...]
 
@@ -60,10 +60,17 @@ class MissionValues:
         self._stored_keys: defaultdict[str, set[str]] = defaultdict(set)  # by partition and by topic
         self._furthest: dict[str, int] = {}  # by state key: a cursor goes back when its consumer restarts
         self._leaders: defaultdict[str, list[str]] = defaultdict(list)
+        self._copiers = {
+            name: CopierOutput(name, client.group or "", self._state)
+            for name, client in plan.clients.items()
+            if client.is_plain_copier
+        }
 
     def on_frame(self, frame: Frame) -> None:
         """Update the values that depend on earlier frames."""
         self._note_keys(frame)
+        for copier in self._copiers.values():
+            copier.on_frame(frame)
         for key, value in frame.changes.items():
             if key.startswith("cursor/"):
                 self._furthest[key] = max(self._furthest.get(key, 0), value or 0)
@@ -102,6 +109,13 @@ class MissionValues:
             "load": self._load,
             "auto-commits": lambda name: int(self._clients[name].commits_automatically),
         }
+        of_copier: dict[str, Callable[[str], Value]] = {
+            "copies-stored": lambda name: self._copiers[name].stored(),
+            "uncopied": lambda name: self._copiers[name].uncopied(),
+            "copies-lost": lambda name: self._copiers[name].lost_since_crash(),
+            "crashes": lambda name: self._copiers[name].crashes,
+            "commits-after": lambda name: int(self._clients[name].commits_after_sends),
+        }
         of_partition: dict[str, Callable[[str], Value]] = {
             "min-isr": lambda name: self._state.get(f"partition/{name}/min-isr"),
             "leader-changes": lambda name: len(self._leaders[name][1:]),
@@ -110,6 +124,7 @@ class MissionValues:
         numbers: dict[str, Callable[[], Value]] = {
             "lost": self._frames.ledger.acknowledgements.lost_total,
             **_calls(of_client, self._clients),
+            **_calls(of_copier, self._copiers),
             **_calls(of_partition, self._partitions),
             **_calls({"stored-keys": lambda name: len(self._stored_keys[name])}, [*self._topics, *self._partitions]),
             **_calls({"repeated": self._repeated, "uncommitted": self._uncommitted}, groups),
@@ -119,7 +134,7 @@ class MissionValues:
             "cut-off": self._cut_off,
             "sole-holders": self._sole_holders,
             "stopping": self._stopping,
-            "crashed": lambda: tuple(name for name in self._everyone if self._process_state(name) in _CRASHED),
+            "crashed": lambda: tuple(name for name in self._everyone if self._process_state(name) in CRASHED),
             **_calls({"elected": self._elected, "in-sync-followers": self._in_sync_followers}, self._partitions),
             **_calls({"down": lambda role: self._down(roles[role])}, roles),
             **_calls({"available": lambda role: self._available(roles[role])}, roles),

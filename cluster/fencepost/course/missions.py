@@ -241,7 +241,10 @@ def _parsed(plan: Plan, mission: Mission, values: MissionValues) -> Mapping[str,
 
 def layout_problems(plan: Plan) -> list[str]:
     """Return the reasons why the playground cannot open a mission's file."""
-    problems = [] if len(plan.cluster.topics) == 1 else ["cluster/topics: a mission has exactly one topic"]
+    outputs = {client.to for client in plan.clients.values() if client.is_plain_copier}
+    is_input = [topic.name not in outputs for topic in plan.cluster.topics]
+    has_one_topic = is_input[:1] == [True] and sum(is_input) == 1
+    problems = [] if has_one_topic else ["cluster/topics: a mission has exactly one topic, then any copier's output"]
     problems += ["steps: a mission has none, because the learner's actions become its steps"] if plan.steps else []
     return problems + [
         f"{name}: names in a mission consist of lowercase letters, digits and hyphens"

@@ -41,7 +41,7 @@ class MissionStage(Stage):
         if problems := simulation_problems(plan) or layout_problems(plan):
             raise ScenarioError(problems)
         self._lesson, self._exercise, self._mission = lesson, lesson.exercise, lesson.exercise.mission
-        (topic,) = plan.cluster.topics
+        topic = plan.cluster.topics[0]
         self.topic, self.replication_factor = topic.name, topic.replication_factor
         self.names = {
             "brokers": [broker.name for broker in plan.cluster.brokers],

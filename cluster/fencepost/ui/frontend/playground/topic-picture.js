@@ -23,7 +23,13 @@ const ROW = 32;
 const GAP = 46;
 /** The most that a consumer needs, with its arrow. */
 const CONSUMER_HEIGHT = 146;
+const MEMORY_HEIGHT = 32;
 const AUTO_COMMIT_INTERVAL = 5 * SECOND;
+
+/** @param {Consumer} consumer */
+const isCopier = ({ workload }) => Boolean(workload.to);
+/** @param {Consumer} consumer */
+const memoryHeight = (consumer) => (isCopier(consumer) ? MEMORY_HEIGHT : 0);
 
 /** Draws a client with one row for each of its settings that is shown. Returns its box. @param {Picture} picture @param {Client} client @param {string} role @param {string[]} verbs @param {Point & {width: number}} place */
 function drawCard({ d, overview, editor }, client, role, verbs, { x, y, width }, spare = 0) {
@@ -78,8 +84,9 @@ function drawLog(picture, partition, { x, y, width }, consumer = undefined) {
     const isLeft = flag + 150 > x + width;
     d.text(flag + (isLeft ? -6 : 20), y - 13, `committed offset ${committed}`, `small bold ${isLeft ? "end" : ""}`);
     if (position > committed) {
-      d.path(`M${flag + 3} ${y + 45}v5H${axis.x(position) - 2}v-5`, "brace loss");
-      d.text(Math.max(at - 10, x + 160), y + 68, "processed, not committed", "small bold loss end halo");
+      const tone = isCopier(consumer) ? "soft" : "loss"; // a copier's danger is on the other side of the flag
+      d.path(`M${flag + 3} ${y + 45}v5H${axis.x(position) - 2}v-5`, `brace ${tone}`);
+      d.text(Math.max(at - 10, x + 160), y + 68, "processed, not committed", `small bold ${tone} end halo`);
     }
   } else if (log.end > position) {
     d.path(`M${axis.x(position) + 3} ${y - 5}v-5H${axis.x(log.end) - 2}v5`, "brace");
@@ -129,6 +136,73 @@ function drawProcessed(picture, consumer, { x, y, width, height }) {
     );
 }
 
+/** The offsets of a copier's latest input, each with the outcome of its copy. See course/mission_copies.py. @param {Picture} picture @param {Consumer} consumer @returns {[number, string][]} */
+const copiesOf = ({ scene }, { name }) => scene.get(`copies/${name}`) ?? [];
+
+/** The copies that exist only in a copier's memory. @param {Picture} picture @param {Consumer} consumer */
+function heldCopies(picture, consumer) {
+  const committed = committedOf(picture, consumer, picture.overview.partitions[0].name);
+  return copiesOf(picture, consumer)
+    .filter(([, outcome]) => outcome === "held")
+    .map(([offset]) => ({ offset, isAtRisk: offset < committed }));
+}
+
+/** @param {Picture} picture @param {Consumer} consumer @param {Point & {width: number}} place */
+function drawMemory(picture, consumer, { x, y, width }) {
+  const { d } = picture;
+  const held = heldCopies(picture, consumer);
+  d.text(x, y + 18, "in memory", "small soft");
+  if (!held.length) d.text(x + 70, y + 18, "nothing", "small soft");
+  const size = Math.min(28, (width - 68) / Math.max(1, held.length));
+  for (const [i, { offset, isAtRisk }] of held.entries())
+    d.cell({ x: x + 68 + i * size, y, width: size, height: 28 }, isAtRisk ? "danger" : "e0 open", String(offset));
+}
+
+/** A copier's output, labeled with the offsets of its input. @param {Picture} picture @param {Consumer} consumer @param {Box} box */
+function drawOutput(picture, consumer, { x, y, width, height }) {
+  const { d } = picture;
+  const settled = copiesOf(picture, consumer).filter(([, outcome]) => outcome !== "held");
+  const cells = settled.slice(-Math.floor((width - 20) / 32));
+  d.panel(x, y, width, height);
+  d.text(x + 12, y + 22, `Topic ${shorten(consumer.workload.to, 20)}`, "bold");
+  if (!cells.length) d.text(x + 12, y + 54, "empty", "small soft");
+  if (cells.some(([, outcome]) => outcome === "lost"))
+    d.text(x + width - 12, y + 22, "red: never written", "small bold loss end");
+  for (const [i, [offset, outcome]] of cells.entries())
+    d.cell(
+      { x: x + 10 + i * 32, y: y + 34, width: 32, height: 32 },
+      outcome === "lost" ? "danger struck" : "e0",
+      String(offset),
+    );
+}
+
+/** @param {Picture} picture @param {Consumer} consumer @returns {Headline} */
+function copierHeadline(picture, consumer) {
+  const { name } = consumer;
+  const latest = copiesOf(picture, consumer).filter(([, outcome]) => outcome !== "held");
+  const held = heldCopies(picture, consumer);
+  const atRisk = held.filter(({ isAtRisk }) => isAtRisk).length;
+  const lost = latest.length - 1 - latest.findLastIndex(([, outcome]) => outcome !== "lost");
+  if (lost && !atRisk)
+    return {
+      text: `The output of ${count(lost, "order")} is lost.`,
+      detail: `${name} continued from its committed offset, which is beyond ${lost === 1 ? "it" : "them"}.`,
+      tone: "loss",
+    };
+  if (atRisk)
+    return {
+      text: `${name} has committed ${count(atRisk, "order")} whose output it has not sent.`,
+      detail: "That output is only in its memory.",
+    };
+  if (picture.editor.settingsOf(consumer).commit === "after")
+    return { text: `${name} commits an order once its output is stored.`, detail: "It sends at once, and waits." };
+  const left = untilCommit(picture, consumer);
+  return {
+    text: `${name} holds ${held.length ? `the output of ${count(held.length, "order")}` : "no output"} in memory.`,
+    detail: left ? `Its next automatic commit is in about ${seconds(left, 1)} s.` : "",
+  };
+}
+
 /** The time until a consumer's next automatic commit, once it has made one. @param {Picture} picture @param {Consumer} consumer */
 function untilCommit({ scene: { player }, overview, editor }, consumer) {
   const keys = [
@@ -146,14 +220,17 @@ function drawConsumer(picture, consumer, place) {
   const { d, editor } = picture;
   const { name, up, state, group } = consumer;
   const hasFaults = editor.shows("consumers");
+  const buttonsHeight = hasFaults ? 42 : 0;
   const box = drawCard(
     picture,
     consumer,
-    `consumer in group ${shorten(group, 12)}`,
+    `${isCopier(consumer) ? "service" : "consumer"} in group ${shorten(group, 12)}`,
     ["speed", "commit"],
     place,
-    hasFaults ? 42 : 0,
+    buttonsHeight + memoryHeight(consumer),
   );
+  const memoryY = box.y + box.height - buttonsHeight - MEMORY_HEIGHT - 4;
+  if (isCopier(consumer)) drawMemory(picture, consumer, { x: box.x + 12, y: memoryY, width: box.width - 22 });
   const left = editor.shows("commit") && untilCommit(picture, consumer);
   if (left) {
     const [cx, cy] = [box.x + box.width - 20, box.y + 17];
@@ -188,6 +265,7 @@ function headlineOf(picture) {
         : "Without keys, the orders take turns.",
     };
   }
+  if (isCopier(consumer)) return copierHeadline(picture, consumer);
   const { name, unread, sources } = consumer;
   if (!editor.shows("commit")) {
     const { speed } = editor.settingsOf(consumer);
@@ -224,7 +302,8 @@ function drawTopic(picture, { x, y, width }) {
   const { topic, partitions, consumers } = overview;
   const least = consumers.length ? 116 : 76;
   const isStacked = d.width < STACKED_BELOW;
-  const below = consumers.length * (CONSUMER_HEIGHT + (isStacked && editor.shows("commit") ? 88 : 0));
+  const effectHeight = isStacked && editor.shows("commit") ? 88 : 0;
+  const below = sum(consumers.map((consumer) => CONSUMER_HEIGHT + memoryHeight(consumer) + effectHeight));
   const free = isStacked && !hasFixedHeight() ? 0 : (scene.height - y - 43 - below) / partitions.length;
   const pitch = clamp(free, least, least + 90);
   const box = { x, y, width, height: 34 + partitions.length * pitch };
@@ -299,7 +378,7 @@ export const topicPicture = {
       const effect = isStacked
         ? { x: 1, y: y + 10, width }
         : { x: 1, y: box.y + (box.height - 78) / 2, width: box.x - GAP };
-      drawProcessed(picture, consumer, { ...effect, height: 78 });
+      (isCopier(consumer) ? drawOutput : drawProcessed)(picture, consumer, { ...effect, height: 78 });
       if (isStacked) y += 88;
       else d.path(`M${box.x} ${effect.y + 39}h${-GAP + 10}m0 -5l-9 5l9 5Z`, "span solid");
     }
