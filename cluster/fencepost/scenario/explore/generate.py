@@ -146,7 +146,9 @@ class ScheduleGenerator(FaultGenerator):
     def rates(self) -> dict[str, str]:
         """Return a random multiple of each producer's rate, to exercise different batch sizes and timers."""
         clients = self._scenario.clients.items()
-        paced = {name: client for name, client in clients if client.writes and not client.has_max_rate}
+        paced = {
+            name: client for name, client in clients if (client.produce or client.transact) and not client.has_max_rate
+        }
         rates = {name: client.rate * self.rng.choice(PACES) for name, client in paced.items()}
         has_transactions = any(client.is_transactional for _, client in clients)  # their bugs need them back to back
         scale = FEW_RECORDS_PACE if self.rng.random() < WITH_FEW_RECORDS and not has_transactions else 1
