@@ -30,7 +30,8 @@ def dropped_copies(trace: Sequence[Traced]) -> tuple[DroppedCopies, ...]:
         return ()
     acknowledged = {traced.event.value: traced.event for traced in select(trace, RecordAcknowledged)}
     read_back = (traced.event for traced in select(trace, RecordConsumed) if traced.event.final)
-    copied = {(original_name(event.value), event.topic) for event in (*acknowledged.values(), *read_back)}
+    stored: list[RecordAcknowledged | RecordConsumed] = [*acknowledged.values(), *read_back]
+    copied = {(original_name(event.value), event.topic) for event in stored}
     dropped: defaultdict[tuple[str, str], dict[str, RecordAcknowledged]] = defaultdict(dict)
     for sent in (sent for sent in select(trace, RecordSent) if sent.node in groups):
         name, topic = original_name(sent.event.value) or "", sent.event.topic
