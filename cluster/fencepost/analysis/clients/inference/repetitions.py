@@ -83,6 +83,8 @@ class Repetitions:
             return False  # the CRCs of their keys and values differ
         if ended_us is None or copy.appended_us <= ended_us or copy.is_pending:
             return True
+        if original.event.acks == 0:  # its send ended once it was written, so nothing retried it
+            return False
         # After a fault or a throttle, a broker can read a request long after the client has given up on its connection.
         may_be_delayed = copy.connection.opened_us <= ended_us or self.had_fault(copy, since_us=original.created_us)
         return copy.connection is not original.connection and may_be_delayed
