@@ -10,12 +10,11 @@ from itertools import chain, combinations, compress, product
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.terminal import AS_WRITTEN
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.document import Document, patched, read_value
-from fencepost.scenario.language.planning.failure_documents import with_long_form
+from fencepost.scenario.language.document import Document, read_value
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.programs.secret_values import saved_labels
-from fencepost.scenario.language.setting_names import full_paths, with_setting
+from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.language.setting_values import known_values, stated_value
 from fencepost.scenario.run.backends.launch import World
 from fencepost.scenario.study.ranges.values import ValueRange, parse_range
@@ -78,7 +77,7 @@ def with_values(
         variations, labelled_variations = _with_ends(variations, span), _with_ends(labelled_variations, span)
     path_lists = [full_paths(variation.name, plan.document) for variation in variations]
     paths = tuple(chain.from_iterable(path_lists))
-    _check_paths(paths, list(_overridden_paths(document, case.variant, case.overrides)))
+    _check_paths(paths, plan.overridden_paths)
     range_paths = tuple(chain.from_iterable(compress(path_lists, is_ranged)))
     own_value = _own_value(plan, range_paths) if range_paths else ""
     is_stated = any(stated_value(plan.document, path.split("/")) is not None for path in range_paths)
@@ -163,15 +162,6 @@ def check_size(combination_count: int, seed_count: int) -> None:
         size = f"the sweep has {rows} and {run_count:,} runs"
         limit = f"the limit is {COMBINATIONS_MAX:,} combinations and {RUNS_MAX:,} runs"
         raise ScenarioError([f"{size}, and {limit}: use fewer values or seeds"])
-
-
-def _overridden_paths(document: Document, variant: str | None, overrides: Sequence[str]) -> Iterator[str]:
-    if variant is not None and overrides:
-        variants = make_plan(document, variant, tuple(overrides)).scenario.variants  # they include generated ones
-        document = patched(with_long_form(document), variants[variant].patch)
-    for override in overrides:
-        yield from full_paths(override.partition("=")[0], document)
-        document = with_setting(document, override)
 
 
 def _check_paths(paths: Sequence[str], overridden: Sequence[str]) -> None:

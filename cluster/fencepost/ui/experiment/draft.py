@@ -24,7 +24,7 @@ from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
-from fencepost.scenario.language.planning.failure_documents import sets_failures, with_long_form
+from fencepost.scenario.language.planning.failure_documents import sets_failures, with_early_overrides, with_long_form
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.setting_names import full_paths, with_setting
 from fencepost.scenario.study.cases import ChosenFailures, choose_failures
@@ -243,12 +243,23 @@ class ExperimentDraft:
 def open_draft(source: Source) -> ExperimentDraft:
     """Return the experiment of a source. Raises LabError and ScenarioError."""
     draft = _stated_draft(source)
-    added = tuple(filter(sets_failures, source.changes))
-    if not (added and draft.source.variant) or draft.source.variant in draft.written.get("variants", ()):
+    if not (source.changes and draft.source.variant) or draft.source.variant in draft.written.get("variants", ()):
         return draft
-    # The variant is a case that only an option generates, but the form also reads a draft without its options.
-    text = rewritten(draft.text, reduce(with_setting, added, with_long_form(draft.written)))
-    return draft.with_text(text).changed(changes=tuple(filterfalse(sets_failures, source.changes)))
+    # The variant is a case that may depend on the options, but the form also reads a draft without them.
+    added = tuple(filter(sets_failures, source.changes))
+    if added:
+        text = rewritten(draft.text, reduce(with_setting, added, with_long_form(draft.written)))
+        draft = draft.with_text(text).changed(changes=tuple(filterfalse(sets_failures, source.changes)))
+    if FAILURES not in draft.written or _is_readable(draft):
+        return draft
+    document, later = with_early_overrides(draft.written, draft.source.changes)
+    return draft.with_text(rewritten(draft.text, document)).changed(changes=later)
+
+
+def _is_readable(draft: ExperimentDraft) -> bool:
+    with suppress(ScenarioError):
+        return bool(draft.document and draft.changed(changes=()).document)
+    return False
 
 
 def _stated_draft(source: Source) -> ExperimentDraft:
