@@ -14,6 +14,7 @@ from fencepost.analysis.report.harm import summary as harm_summary
 from fencepost.analysis.report.html.overview import overview
 from fencepost.analysis.report.leading_check import is_condition_quoted, leading_check
 from fencepost.analysis.report.result import CheckResult, RunResult
+from fencepost.analysis.report.summary.chain_picture import chain_picture
 from fencepost.analysis.report.summary.stored_run import stored_run
 from fencepost.analysis.report.terminal import (
     check_text,
@@ -55,6 +56,8 @@ def run_summary(result: RunResult) -> dict[str, Any]:
         "harm": harm and _pictured(harm),
         "compared": stored_run(result),
     }
+    if chain := chain_picture(result):
+        summary["chain"] = chain
     return {name: with_all_fields(value) for name, value in summary.items()}
 
 

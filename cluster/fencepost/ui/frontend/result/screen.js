@@ -7,6 +7,8 @@ import { button, h } from "../draw/dom.js";
 import { withExperiment } from "../experiment/column.js";
 import { draftOf } from "../experiment/draft.js";
 import { tuneButton } from "../experiment/tune.js";
+import { listed } from "../format.js";
+import { chainSection } from "./chain.js";
 import { causeList, heading, headingOf, replayCommands, verdict } from "./findings.js";
 import { importFindings } from "./imported.js";
 import { hidesSettings, incidentPage, leadingStory } from "./incident.js";
@@ -35,6 +37,16 @@ const runFindings = (session, player, width) => [
   ),
 ];
 
+/** A report has no column that would show them. @param {Player} player */
+function libraryNote({ head }) {
+  const clients = Object.entries(head.clients ?? {});
+  const libraries = [...new Set(clients.map(([, client]) => client.library))].filter(Boolean);
+  /** @param {string} library */
+  const usersOf = (library) => clients.filter(([, client]) => client.library === library).map(([name]) => name);
+  const text = libraries.map((library) => `${library} for ${listed(usersOf(library))}`).join("; ");
+  return isReport && text && h("p.soft", { id: "libraries" }, `Client libraries in the run shown: ${text}.`);
+}
+
 /** What --why found, in a report. @param {Session} session */
 function whySection({ source }) {
   const why = includedRun(source)?.why;
@@ -50,7 +62,7 @@ function singleRun(session, width) {
     headingOf({ ...summary, sentences: summary.short_sentences ?? summary.sentences }),
     h("div", { id: "recovery" }, summary.recovery),
     verdict({ ...summary, closing: summary.short_closing ?? summary.closing }),
-    h("div", {}, tuneButton(session, summary)),
+    h("div", {}, libraryNote(player), tuneButton(session, summary), chainSection(summary)),
     h("div", {}, runFindings(session, player, width)),
     whySection(session),
     runDetails(session, summary),
@@ -99,7 +111,7 @@ function selectedRun(session, comparison, width) {
       h("p.grow", { "aria-live": "polite" }, h("b", {}, `${name}: `), sentences.join(" ").trim()),
       seedPicker(session, comparison.rows[row]),
     ),
-    h("div", {}, account, account && h("p.story", {}, laterSentences.join(" "))),
+    h("div", {}, chainSection(summary), account, account && h("p.story", {}, laterSentences.join(" "))),
     problem && isUnexplained && h("p.loss", {}, `In the sweep: ${problem}`),
     comparison.rerun_note && h("p.warning", {}, `○ ${comparison.rerun_note}`),
     summary && verdict({ ...summary, closing: "" }, comparison.warnings),
@@ -126,6 +138,7 @@ function severalRuns(session, comparison, width) {
   return [
     headingOf(comparison),
     h("div", {}, session.isSweeping ? h("p.soft", {}, "These are the runs so far.") : conclusion),
+    h("div", {}, libraryNote(session.resultPlayer)),
     comparisonTable(comparison, session.row, open, session.update),
     causeList(comparison),
     h(

@@ -63,6 +63,13 @@ type IncidentStory = {
   chart_problem?: string;
   fix_settings?: string[];
 };
+/** From analysis/report/summary/chain_picture.py. A part's `share` is that of the whole wait. */
+type ChainPicture = {
+  title: string;
+  source: string;
+  is_endless: boolean;
+  hops: { topic: string; reader: string; wait: string; parts: { text: string; wait: string; share: number }[] }[];
+};
 type Findings = {
   sentences: string[];
   closing: string;
@@ -92,6 +99,7 @@ type RunSummary = Findings & {
   suggested_check: string;
   why_command?: string;
   harm: Harm | null;
+  chain?: ChainPicture;
   incident?: IncidentStory | null;
   compared: Json;
 };
@@ -99,6 +107,7 @@ type RunSummary = Findings & {
 type ComparedRow = {
   labels: string[];
   verdict: string;
+  needs_attention?: boolean;
   /** `share` is the value's part of a full bar, and `limit_share` that of its limit. */
   cells: { text: string; share: number; limit_share?: number; is_harm: boolean }[];
   /** The worst is first. */
@@ -137,6 +146,8 @@ type Comparison = Findings & {
   /** Whether a row stands for several variants. */
   has_cases?: boolean;
   notes?: string[];
+  /** The same rows with a group of columns for each combination of values. A line has an index for each group. */
+  side_by_side?: { headings: string[]; groups: string[]; lines: { labels: string[]; rows: number[] }[] } | null;
   /** The row that a range found. */
   recommended_row?: number | null;
   suggests_jitter?: boolean;
