@@ -8,7 +8,7 @@ from fencepost.analysis.report.check_findings import checks_sentence, failed_che
 from fencepost.analysis.report.figures.definitions import LOST, Figure
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords, worst
-from fencepost.analysis.wording import count
+from fencepost.analysis.wording import count, some_of
 from fencepost.base.plain_text import shown
 from fencepost.scenario.study.answer.answer import Findings
 from fencepost.scenario.study.answer.distribution import headline_of
@@ -65,7 +65,9 @@ def unchecked_harm(passed: Sequence[Outcome], subject: str) -> str:
         return f"{with_loss} of {subject} lost or skipped records."
     unlimited = [run for run in passed if run.has_unlimited_outage]
     if unlimited and any(run.limits_outages for run in passed):
-        return f"{len(unlimited)} of {subject} had an outage without a limit."
+        variants = list(dict.fromkeys(run.combination.variant for run in unlimited if run.combination.variant))
+        where = f" ({some_of(variants)})" if variants else ""
+        return f"{len(unlimited)} of {subject} had an outage without a limit{where}."
     return "No check limits outages." if unlimited else ""
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from fencepost.analysis.report.figures.definitions import Figure
@@ -10,10 +10,13 @@ from fencepost.analysis.report.figures.measurement import bound_legend
 from fencepost.analysis.report.figures.table import Row
 from fencepost.analysis.report.figures.text import time_legend
 from fencepost.analysis.report.html.overview import TONES
+from fencepost.analysis.verdicts import PASS
+from fencepost.analysis.wording import listed
 from fencepost.base.json_objects import with_all_fields
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.study.answer.answer import Answer, AnswerRow
 from fencepost.scenario.study.formats import plots
+from fencepost.scenario.study.formats.side_by_side import side_by_side
 from fencepost.scenario.study.outcome import Outcome
 from fencepost.scenario.study.study import Study
 
@@ -26,14 +29,17 @@ _BAR_LIMITS = 2
 
 def page_data(answer: Answer, source_of: SourceOf) -> dict[str, Any]:
     """Return the headline, the table and the causes."""
-    findings, table, first = answer.findings, answer.tables.wide, answer.tables.first
-    columns = [_Column(answer, figure) for figure in table.columns]
+    findings, table, first = answer.findings, answer.tables.wide, _first_columns(answer)
+    columns = [_Column(answer, figure, is_minor=figure not in first) for figure in table.columns]
     notes = answer.notes_on(first)
     further_notes = [f"Note: {note}." for note in answer.notes_on(table.columns) if note not in notes]
+    if any(row.was for row in table.rows):
+        notes = ["an arrow leads from what a figure was in the base to what it is now", *notes]
     rows = [
         {
             "labels": list(row.labels),
-            "verdict": own.verdict,
+            "verdict": row.verdict if answer.tables.compared_headings else own.verdict,
+            "needs_attention": any(outcome.words is not PASS for outcome in own.outcomes),
             "runs": _runs(answer, own.outcomes, source_of),
             "cells": [column.cell(row, own) for column in columns],
         }
@@ -43,7 +49,7 @@ def page_data(answer: Answer, source_of: SourceOf) -> dict[str, Any]:
         "name": answer.scenario,
         "detail": answer.size,
         "sentences": [*findings.heading, *(f"{text.removesuffix('.')}." for text in answer.preface)],
-        "closing": findings.verdict.closing_line(findings.reason_below_heading or findings.reason),
+        "closing": _closing(answer),
         "tone": TONES.get(findings.verdict, ""),
         "warnings": [*answer.warnings, *answer.moments_hint()],
         "failed_checks": answer.failed_checks,
@@ -51,6 +57,7 @@ def page_data(answer: Answer, source_of: SourceOf) -> dict[str, Any]:
         "headings": table.headings,
         "columns": [column.heading for column in columns],
         "rows": rows,
+        "side_by_side": _side_by_side(answer),
         "has_cases": answer.has_cases,
         "legend": " ".join([*time_legend(table), *further_notes, *findings.notes]),
         "short_legend": " ".join([*bound_legend(first, table.runs), *findings.notes]),
@@ -82,12 +89,44 @@ def led_by_incident(data: dict[str, Any]) -> dict[str, Any]:
     return data if data["tone"] in TONES.values() else data | {"worst_row": 0}
 
 
+def _closing(answer: Answer) -> str:
+    """A PASS below a heading about a failed check needs its reason."""
+    findings = answer.findings
+    line = findings.verdict.closing_line(findings.reason_below_heading or findings.reason)
+    if findings.verdict is PASS and answer.failed_checks:
+        return f"{line} The scenario expects {listed(answer.failed_checks)} to fail."
+    return line
+
+
+def _first_columns(answer: Answer) -> Collection[Figure]:
+    """Values side by side leave room only for the limited figures, and for harm to records."""
+    tables = answer.tables
+    if not (tables.compared_headings and tables.limits):
+        return tables.first
+    amounts = (figure for figure in tables.first if not figure.is_time and any(tables.wide.values(figure)))
+    return {*tables.limits, *tables.brief.leading, *amounts}
+
+
+def _side_by_side(answer: Answer) -> dict[str, Any] | None:
+    table = answer.tables.wide
+    if not answer.tables.compared_headings:
+        return None
+    layout = side_by_side(table, answer.tables.compared_headings)
+    indexes = {tuple(row.labels): index for index, row in enumerate(table.rows)}
+    lines = [
+        {"labels": list(name), "rows": [indexes[tuple(row.labels)] for row in rows]}
+        for name, *rows in zip(layout.names, *layout.groups.values(), strict=True)
+    ]
+    return {"headings": list(layout.headings), "groups": list(layout.groups), "lines": lines}
+
+
 class _Column:
     """A figure with a limit has bars that are relative to it, and any other bars that are relative to its greatest."""
 
-    def __init__(self, answer: Answer, figure: Figure) -> None:
+    def __init__(self, answer: Answer, figure: Figure, *, is_minor: bool) -> None:
         self._table, self._figure = answer.tables.wide, figure
-        self._limit, self._is_minor = answer.tables.limits.get(figure), figure not in answer.tables.first
+        self._limit, self._is_minor = answer.tables.limits.get(figure), is_minor
+        self._is_of_range = answer.searched is not None
         self._greatest = max(self._table.values(figure), default=0)
         self._in_seconds = self._limit is not None or self._table.reaches_seconds(figure)
 
@@ -104,7 +143,9 @@ class _Column:
         has_failed = any(check.has_failed and figure in check.figures for run in own.outcomes for check in run.checks)
         cell = {"text": row.cell(figure, in_seconds=self._in_seconds), "is_harm": has_failed}
         if self._limit is None or not row.values(figure):
-            is_harm = has_failed or (self._limit is None and self._table.is_worse(row, figure))
+            # A range looks for the values that pass, so only its checks say which wait is too long.
+            is_left_to_checks = self._limit is not None or (self._is_of_range and figure.is_time)
+            is_harm = has_failed or (not is_left_to_checks and self._table.is_worse(row, figure))
             return cell | {"share": round(value / (self._greatest or 1), 3), "is_harm": is_harm}
         share = min(1, figure.seconds(value) / (_BAR_LIMITS * self._limit.seconds))
         return cell | {"share": round(share, 3), "limit_share": 1 / _BAR_LIMITS}

@@ -17,41 +17,85 @@ export const rowName = ({ headings, rows }, row) =>
     .map((label, i) => (["variant", "failure"].includes(headings[i]) ? label : `${headings[i]}=${label}`))
     .join(", ");
 
-/** @param {ComparedRow["cells"][number]} cell */
-function figureCell({ text, share, limit_share: limit, is_harm: isHarm }) {
+/** @param {ComparedRow["cells"][number]} cell @param {Props} props */
+function figureCell({ text, share, limit_share: limit, is_harm: isHarm }, props = {}) {
   const bar = h(`i.amount.${isHarm ? "is-harm" : ""}.${share ? "" : "is-zero"}`, { style: `--share: ${share}` });
-  return h("td", {}, limit ? h("span.limited", { style: `--limit: ${limit}` }, bar) : bar, text);
+  return h("td", props, limit ? h("span.limited", { style: `--limit: ${limit}` }, bar) : bar, text);
 }
 
 /** @param {Comparison["columns"][number]} column */
 const figureHeading = ({ title, sentence, limit }) =>
   h("th", { scope: "col", title: sentence }, capitalize(title), limit && h("div.limit", {}, limit));
 
-/** @param {Comparison} comparison @param {number} selected @param {OpenRow} open @param {() => void} update */
-export function comparisonTable(comparison, selected, open, update) {
-  const { headings, columns, rows, legend, short_legend: shortLegend = "", notes = [] } = comparison;
-  const minor = columns.filter((column) => column.is_minor).length;
-  const shown = [...columns.keys()].filter((i) => showsMinor || !columns[i].is_minor);
+/** @param {Comparison} comparison @param {number} index @param {number} selected */
+const openerProps = (comparison, index, selected) => ({
+  type: "button",
+  disabled: !comparison.rows[index].runs.length,
+  "aria-label": rowName(comparison, index),
+  "aria-pressed": String(index === selected),
+});
+
+/** @param {ComparedRow} row */
+const verdictTone = (row) => (row.needs_attention ? "loss" : "soft");
+
+/** @param {Comparison} comparison @param {number[]} shown @param {number} selected @param {OpenRow} open */
+function sideBySide(comparison, shown, selected, open) {
+  const { columns, rows } = comparison;
+  const { headings = [], groups = [], lines = [] } = comparison.side_by_side ?? {};
+  const names = [
+    headings.map((heading) => h("th", { scope: "col", rowspan: 2 }, heading)),
+    groups.map((group) => h("th", { scope: "colgroup", colspan: shown.length + 1 }, group)),
+  ];
+  const titles = groups.map(() => [
+    h("th.group-start", { scope: "col" }, "Verdict"),
+    shown.map((i) => figureHeading(columns[i])),
+  ]);
+  /** @param {number} index */
+  const group = (index) => {
+    const row = rows[index];
+    const props = { onclick: () => row.runs.length && open(index) };
+    const label = `${rowName(comparison, index)}: ${row.verdict}`;
+    const opener = h("button", { ...openerProps(comparison, index, selected), "aria-label": label }, row.verdict);
+    return [h(`td.group-start.${verdictTone(row)}`, props, opener), shown.map((i) => figureCell(row.cells[i], props))];
+  };
+  const body = lines.map((line) =>
+    h(
+      "tr",
+      {},
+      line.labels.map((label) => h("th", { scope: "row" }, label)),
+      line.rows.map(group),
+    ),
+  );
+  return [h("thead", {}, h("tr", {}, names), h("tr", {}, titles)), h("tbody", {}, body)];
+}
+
+/** @param {Comparison} comparison @param {number[]} shown @param {number} selected @param {OpenRow} open */
+function rowByRow(comparison, shown, selected, open) {
+  const { headings, columns, rows } = comparison;
   const titles = [
     headings.map((heading) => h("th", { scope: "col" }, heading)),
     shown.map((i) => figureHeading(columns[i])),
     h("th", { scope: "col" }, "Verdict"),
   ];
   const body = rows.map(({ labels: [first, ...others], cells, verdict, runs }, index) => {
-    const opener = {
-      type: "button",
-      disabled: !runs.length,
-      "aria-label": rowName(comparison, index),
-      "aria-pressed": String(index === selected),
-    };
+    const opener = openerProps(comparison, index, selected);
     return h(
       "tr",
       { onclick: () => runs.length && open(index) },
       [h("button", opener, first), ...others].map((label) => h("th", { scope: "row" }, label)),
       shown.map((i) => figureCell(cells[i])),
-      h("td.soft", {}, verdict),
+      h(`td.${verdictTone(rows[index])}`, {}, verdict),
     );
   });
+  return [h("thead", {}, h("tr", {}, titles)), h("tbody", {}, body)];
+}
+
+/** @param {Comparison} comparison @param {number} selected @param {OpenRow} open @param {() => void} update */
+export function comparisonTable(comparison, selected, open, update) {
+  const { headings, columns, rows, legend, short_legend: shortLegend = "", notes = [] } = comparison;
+  const minor = columns.filter((column) => column.is_minor).length;
+  const shown = [...columns.keys()].filter((i) => showsMinor || !columns[i].is_minor);
+  const layout = comparison.side_by_side ? sideBySide : rowByRow;
   const toggle = () => {
     showsMinor = !showsMinor;
     update();
@@ -59,9 +103,9 @@ export function comparisonTable(comparison, selected, open, update) {
   const style = `${shown.length + headings.length - 1 > BARS_BESIDE_MAX ? "many-columns" : ""}.${rows.length > ROOMY_ROWS_MAX ? "many-rows" : ""}`;
   return [
     h(
-      `div.compared-runs.${style}`,
+      `div.compared-runs.${style}.${comparison.side_by_side ? "side-by-side" : ""}`,
       { tabindex: 0, role: "group", "aria-label": "Figures" },
-      h("table", { id: "results" }, h("thead", {}, h("tr", {}, titles)), h("tbody", {}, body)),
+      h("table", { id: "results" }, layout(comparison, shown, selected, open)),
     ),
     h(
       "p.footnote",
