@@ -101,6 +101,7 @@ def test_applied_settings_make_the_checks_hold(page: Page, url: str, source: Sou
     user.press("Find settings")
     user.press("Apply and run")
     expect(page.locator("#headline")).to_have_text(headline)
+    expect(page.locator("#results")).to_contain_text("→")
     expect(page.locator("#selected-run .next-steps")).to_be_visible()
     expect(page.get_by_role("button", name="Find settings")).to_have_count(0)
 
@@ -140,3 +141,22 @@ def test_finished_rows_survive_a_reload_while_the_table_runs(page: Page, url: st
     page.reload()
     expect(page.locator("#results tbody th")).to_have_text(["broker-pause", "consumer-crash"])
     expect(page.locator("#experiment-status")).to_contain_text("Stopped: ")
+
+
+@pytest.mark.extended
+def test_pipeline_from_the_form_has_its_values_side_by_side_and_its_chain(page: Page, url: str, home: Path) -> None:
+    user = Experimenter(page)
+    page.goto(f"{url}&{Source(text=SMALL_FAILURES.replace(', consumer-crash', ''), seeds=1).query}")
+    expect(page.locator("#selected-run")).to_be_visible()
+    user.press("+ Service")
+    user.activate(page.get_by_role("menuitem", name="Copy orders to a new topic"))
+    user.settle()
+    user.add_check("From shop to reader")
+    user.enter("Consumer worker: session.timeout.ms", "9000, 14000")
+    user.run_sweep()
+    expect(page.locator("#results [scope=colgroup]")).to_have_count(2)
+    expect(page.locator("#chain")).to_contain_text("orders-out")
+    user.saved(page.get_by_role("button", name="Download as HTML"), home)
+    page.goto((home / "small.html").as_uri())
+    expect(page.locator("#libraries")).to_contain_text("java for shop")
+    expect(page.locator("#chain")).to_be_visible()

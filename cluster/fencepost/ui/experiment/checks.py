@@ -3,33 +3,40 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
 from fencepost.base.units import to_seconds
+from fencepost.lab.quantities import DURATION, parse_duration_us
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario import Document, Plan
+from fencepost.scenario.language.keys.failures import UNDER
 from fencepost.scenario.language.keys.scenario import CHECK_KINDS
 from fencepost.scenario.language.planning.startup import startup_end_us
+from fencepost.ui.experiment.scenario_text import one_value
+from fencepost.ui.experiment.services import chains
 
 _FIRST_LIMIT_S = 5
+_DEPLOY = "deploy"
 _LIMITED = re.compile(r"(?P<term>[a-z][\w-]*(?:\(.*\))?\s*[<>]=?)\s*(?P<limit>.*)")
 _GROUP = re.compile(r"(?:\(\s*group:|\brebalances\((?:group:)?)\s*([^(),\s]+)")
 _TITLES = {
     r"no-lost-acks": "No record is lost",
     r"no-duplicates": "No duplicates",
+    r"copied-at-least-once": "Every record is copied",
+    r"delay\((?:client:)?(\S+) -> (?:group:)?([^,\s]+)\) <": r"From \1 to \2 takes less than",
     r"rebalances\((.+)\) == 0": r"No rebalance of \1",
     r"delay\(group:(.+)\) <": r"Reads of \1 wait less than",
     r"outage\((?:group:|client:|topic:)?(.+)\) <": r"Outages of \1 last less than",
 }
 
 
-def offered_checks(plans: Sequence[Plan]) -> list[dict[str, Any]]:
-    """Return the common checks that the first plan lacks, each with its words for the menu."""
-    plan, offers = plans[0], []
-    for hint, check in _common_checks(plans):
-        title = check_title(check, plan.document)
-        if title not in {check_title(own, plan.document) for own in plan.document.get("expect", ())}:
+def offered_checks(document: Document, plans: Sequence[Plan], kinds: Collection[str]) -> list[dict[str, Any]]:
+    """Return the common checks that a document lacks, each with its words for the menu. It tries those `kinds`."""
+    offers = []
+    for hint, check in (*_common_checks(plans), *(_deployment_checks(document) if _DEPLOY in kinds else ())):
+        title = check_title(check, document)
+        if title not in {check_title(own, document) for own in document.get("expect", ())}:
             limits = check_limits(check).values()
             offers.append({"text": " ".join([title, *limits]), "hint": hint, "check": check})
     return offers
@@ -40,6 +47,11 @@ def _common_checks(plans: Sequence[Plan]) -> Iterator[tuple[str, Document]]:
     groups = list(dict.fromkeys(client.group for client in clients.values() if client.group))
     yield "the log keeps every acknowledged record", {"id": "no-loss", "finally": "no-lost-acks"}
     yield "the log has no record twice", {"id": "no-duplicates", "finally": "no-duplicates"}
+    for producer, group in chains(plans[0]):
+        condition = f"delay({producer} -> group:{group}) < {_FIRST_LIMIT_S}s"
+        yield "through every service", {"id": "end-to-end", "finally": condition}
+    if any(client.to for client in clients.values()):
+        yield "by each service, at least once", {"id": "copied", "finally": "copied-at-least-once"}
     for name, client in clients.items():
         if client.produce:
             yield "from send to acknowledgement", _wait_check("write-wait", name)
@@ -54,12 +66,25 @@ def _common_checks(plans: Sequence[Plan]) -> Iterator[tuple[str, Document]]:
         yield "after the group has formed", {"id": "no-rebalance", "finally": f"rebalances({group}) == 0"}
 
 
+def _deployment_checks(document: Document) -> Iterator[tuple[str, Document]]:
+    """Yield a second, tighter limit for each time that is limited under all kinds of failure."""
+    for check in document.get("expect", ()):
+        for key, limit in check_limits(check).items():
+            if check.keys() == {"id", key} and " <" in check[key] and DURATION.fullmatch(limit):
+                limit_s = min(_FIRST_LIMIT_S, to_seconds(parse_duration_us(limit)))
+                tighter = {"id": f"{check['id']}-{_DEPLOY}", key: with_limit(check, key, f"{limit_s:g}s")}
+                yield "a limit for deployments alone", tighter | {UNDER: [_DEPLOY]}
+
+
 def _wait_check(check_id: str, subject: str, limit_s: float = _FIRST_LIMIT_S) -> Document:
     return {"id": check_id, "always": f"delay({subject}) < {limit_s:g}s"}
 
 
 def check_title(check: Document, document: Document) -> str:
     """Return a check without its limit. Only one that must hold, for all clients and topics, is put into words."""
+    if UNDER in check:
+        title = check_title({key: value for key, value in check.items() if key != UNDER}, document)
+        return f"Under {one_value(check[UNDER]).strip('[]')}: {title}"
     kind, statement = _statement(check)
     if limited := _LIMITED.fullmatch(statement):
         statement = limited["term"]

@@ -22,10 +22,12 @@ from fencepost.ui.experiment.faults import free_id, new_step
 from fencepost.ui.experiment.form import items_of, setting_groups, valid_plan, written_values
 from fencepost.ui.experiment.nodes import NODE_PATHS, ZONES, NodeLayout
 from fencepost.ui.experiment.scenario_text import one_value, rewritten, split_values
+from fencepost.ui.experiment.services import service_changes
 from fencepost.ui.runs.sources import parse_source, seed_count
 
 _DEFAULT = "null"
 _GROUPED_DIGITS = re.compile(r"(?<![\d,])[1-9]\d{0,2}(?:,\d{3})+(?!,?\d)")
+_SPACE_BEFORE_UNIT = re.compile(r"(?<=\d)\s+(?=[a-z]+$)")
 _AMOUNT = re.compile(r"\d+(?:\.\d+)?[a-z]+")
 
 
@@ -44,6 +46,8 @@ def edited(draft: ExperimentDraft, edit: object) -> ExperimentDraft:
             result = _with_valid_base(_with_names_kept(draft, _with_typed(draft, path, index, typed)))
         case {"verb": str(verb), "target": str(target)}:
             result = _with_names_kept(draft, _with_fault(draft, verb, target))
+        case {"copy": str(source), "to": str(target)}:
+            result = _with_names_kept(draft, _with_service(draft, source, target))
         case {"check": {"id": str()} as check}:
             result = _with_check(draft, check)
         case {"suggested": str(list_item)}:
@@ -112,7 +116,7 @@ def _with_typed(draft: ExperimentDraft, path: str, index: int, typed: str) -> Ex
     settings = {setting.path: setting for group in setting_groups(draft) for setting in group.settings}
     setting = settings.get(path)
     values = list(setting.values or [setting.default or _DEFAULT]) if setting else [_DEFAULT]
-    values[index : index + 1] = split_values(typed)
+    values[index : index + 1] = map(_without_space_in_duration, split_values(typed))
     values = list(dict.fromkeys(values)) or [_DEFAULT]
     for value in values:
         try:
@@ -122,6 +126,11 @@ def _with_typed(draft: ExperimentDraft, path: str, index: int, typed: str) -> Ex
     if path in NODE_PATHS:
         values = [NodeLayout(draft).written(path, value) for value in values]
     return _with_values(draft, path, values)
+
+
+def _without_space_in_duration(typed: str) -> str:
+    """A table prints `20 s`, and a scenario has `20s`."""
+    return joined if DURATION.fullmatch(joined := _SPACE_BEFORE_UNIT.sub("", typed)) else typed
 
 
 def _with_zones(draft: ExperimentDraft, typed: str) -> ExperimentDraft:
@@ -161,6 +170,13 @@ def _with_fault(draft: ExperimentDraft, verb: str, target: str) -> ExperimentDra
     return draft.changed(changes=(*draft.source.changes, f"steps/{step['id']}={one_value(step)}"))
 
 
+def _with_service(draft: ExperimentDraft, source: str, target: str) -> ExperimentDraft:
+    if source not in draft.plan.scenario.cluster.topics:
+        raise LabError(f"The topic {source} is gone.", "Choose another one.", USAGE)
+    added = service_changes(draft.document, NodeLayout(draft), source, target)
+    return draft.changed(changes=(*_whole_changes(draft), *added))
+
+
 def _with_failures(draft: ExperimentDraft, *, is_wanted: bool) -> ExperimentDraft:
     """Add or remove the standard failures. They run with all of the scenario's own variants."""
     draft = draft.changed(changes=tuple(filterfalse(sets_failures, draft.source.changes)))
@@ -191,14 +207,16 @@ def _with_check_field(draft: ExperimentDraft, path: str, typed: str) -> Experime
         raise LabError("The check has changed.", "Press Escape, and edit it again.", USAGE)
     if "," in typed or is_range(typed):
         raise LabError("A check has one limit.", "Write one value, such as 5s or 1000.", USAGE)
-    value = with_limit(check, key, typed)
+    if typed.startswith("-"):
+        raise LabError("A limit cannot be negative.", "Write one such as 5s or 1000.", USAGE)
+    value = with_limit(check, key, _without_space_in_duration(typed))
     if value == check[key] and not draft.source.variants:
         return draft
     return draft.changed(changes=(*draft.source.changes, f"{path}={one_value(value)}"))
 
 
 def _without_item(draft: ExperimentDraft, path: str) -> ExperimentDraft:
-    """Remove a step or check, with its changes. What refers to it stays, and is reported as a mistake."""
+    """Remove a step, check, client or topic, with its changes. What refers to it stays, as a mistake."""
 
     def is_outside(other: str) -> bool:
         return not f"{other}/".startswith(f"{path}/")
@@ -206,7 +224,7 @@ def _without_item(draft: ExperimentDraft, path: str) -> ExperimentDraft:
     variations = [variation for variation in draft.variations if any(map(is_outside, draft.paths_of(variation.name)))]
     changes = tuple(change for change in _whole_changes(draft) if is_outside(_path(change)))
     draft = _with_variations(draft, variations).changed(changes=changes)
-    is_written = path in items_of(draft.document, path.partition("/")[0])
+    is_written = any(group.path == path for group in setting_groups(draft))
     return draft.changed(changes=(*changes, f"{path}={_DEFAULT}")) if is_written else draft
 
 
@@ -246,7 +264,9 @@ def _with_tuned(draft: ExperimentDraft, settings: tuple[str, ...]) -> Experiment
     kept = (change for change in _whole_changes(draft) if _path(change) not in tuned)
     draft = draft.changed(changes=(*kept, *settings))
     names = ("", *draft.written.get("variants", ()))
-    return _with_variants(draft, names) if len(names) > 1 else draft
+    draft = _with_variants(draft, names) if len(names) > 1 else draft
+    is_table = draft.source.is_sweep or draft.tries_failures
+    return draft if is_table else draft.changed(seeds=1)  # only a table compares it with the earlier settings
 
 
 def _with_variants(draft: ExperimentDraft, names: tuple[str, ...]) -> ExperimentDraft:

@@ -116,6 +116,8 @@ def setting_groups(draft: ExperimentDraft) -> list[SettingGroup]:
     without_duration = "until undone" if has_repair else "to the end"
     layout = NodeLayout(draft)
     written[ZONES] = len(layout.zones)
+    changed = set(draft.changed_paths)
+    warnings |= layout.rack_warnings({path: written[path] for path in written if changed & {path, *NODE_PATHS}})
     for path in dict.fromkeys([BROKERS, CONTROLLERS, ZONES, *filter(rows.__contains__, earlier), *rows]):
         owner = path.rpartition("/")[0]
         while owner not in groups:
@@ -172,7 +174,10 @@ def _owners(document: Document, plan: Plan | None) -> Iterator[SettingGroup]:
         yield SettingGroup(f"cluster/topics/{name}", f"Topic {name}")
     for name, client in _mapping(document.get("clients")).items():
         role = next((title for key, title in _CLIENT_TITLES.items() if key in _mapping(client)), "Client")
-        yield SettingGroup(f"clients/{name}", f"{role} {name}")
+        keys = _mapping(client)
+        is_service = "consume" in keys and "to" in keys
+        title = f"Service {name}: {one_value(keys['consume'])} → {keys['to']}" if is_service else f"{role} {name}"
+        yield SettingGroup(f"clients/{name}", title)
     for path, step in items_of(document, "steps").items():
         yield SettingGroup(path, step_title(step, plan))
     for path, check in items_of(document, "expect").items():

@@ -19,7 +19,10 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import ScenarioError, line_of
+from fencepost.scenario.study.answer.against import against
+from fencepost.scenario.study.answer.answer import Answer
 from fencepost.scenario.study.answer.answering import answer_of
+from fencepost.scenario.study.changed_settings import Design, changed_settings
 from fencepost.scenario.study.formats.page import simulating_page_data
 from fencepost.scenario.study.formats.rows import data_rows
 from fencepost.scenario.study.outcome_set import OutcomeSet
@@ -32,6 +35,8 @@ from fencepost.ui.experiment.edits import edited
 from fencepost.ui.experiment.faults import fault_targets
 from fencepost.ui.experiment.form import failures_title, setting_groups, valid_plan
 from fencepost.ui.experiment.mistakes import RANGE_WITHOUT_CHECK, mistaken_paths, validate
+from fencepost.ui.experiment.services import offered_services
+from fencepost.ui.runs.plans import as_what_if
 from fencepost.ui.runs.saved_results import sweep_scenario
 from fencepost.ui.runs.sources import pack_text, parse_source
 from fencepost.ui.workers.job_table import Emit
@@ -78,6 +83,7 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     """Run the sweep in `query`, and emit its results so far.
 
     A large sweep, or one whose results the page already has, is only counted unless the user has pressed Run.
+    The sweep in `against` runs afterwards, and the table then has the figures of both.
     """
     draft = open_draft(parse_source(arguments.get("query")))
     identity = _identity(draft)
@@ -90,15 +96,24 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     if (is_large or is_finished) and arguments.get("asked") is not True:
         return {"unasked": study.run_count, "identity": identity, "has_kinds": study.has_rows_by_kind}
     outcomes = OutcomeSet(study)
-    progress = {"done": 0, "total": outcomes.expected_count, "csv": ""}
+    base = _base(arguments["against"]) if arguments.get("against") else None
+    earlier = None if base is None else OutcomeSet(base.study())
+    progress = _progress(outcomes, earlier)
     emit({"progress": progress, "scenario": _fixed_scenario(draft), "identity": identity})
     next_report_s = 0.0
     for done in run_study(study, simulate, Workers()):
         outcomes.add(done.outcome)
         if time.monotonic() >= next_report_s or outcomes.is_complete:
             began_s = time.monotonic()
-            emit(_report(outcomes))
+            emit(_report(answer_of(outcomes), outcomes, earlier))
             next_report_s = began_s + (time.monotonic() - began_s) / _REPORTING_SHARE
+    if base is not None and earlier is not None:
+        for done in run_study(earlier.study, simulate, Workers()):
+            earlier.add(done.outcome)
+            if not earlier.is_complete:
+                emit({"progress": _progress(outcomes, earlier)})
+        settings = changed_settings(_design(base), _design(draft))
+        emit(_report(against(answer_of(outcomes), answer_of(earlier), settings), outcomes, earlier))
     return {}
 
 
@@ -122,9 +137,24 @@ def _identity(draft: ExperimentDraft) -> str:
     return sha256(ascii((__version__, draft.as_file.source)).encode()).hexdigest()
 
 
-def _report(outcomes: OutcomeSet) -> dict[str, Any]:
-    progress = {"done": outcomes.count, "total": outcomes.expected_count, "csv": _csv_text(data_rows(outcomes))}
-    return {"comparison": simulating_page_data(answer_of(outcomes), outcomes.study), "progress": progress}
+def _base(query: object) -> ExperimentDraft:
+    """A check that the scenario expects to fail counts as failed, as it would after the change."""
+    base = open_draft(parse_source(query))
+    return ExperimentDraft(as_what_if(base.source), base.text) if base.needs_what_if else base
+
+
+def _design(draft: ExperimentDraft) -> Design:
+    return Design(draft.to_run().plan, Path())
+
+
+def _report(answer: Answer, outcomes: OutcomeSet, earlier: OutcomeSet | None) -> dict[str, Any]:
+    progress = _progress(outcomes, earlier) | {"csv": _csv_text(data_rows(outcomes))}
+    return {"comparison": simulating_page_data(answer, outcomes.study), "progress": progress}
+
+
+def _progress(outcomes: OutcomeSet, earlier: OutcomeSet | None) -> dict[str, Any]:
+    sets = [outcomes] if earlier is None else [outcomes, earlier]
+    return {"done": sum(each.count for each in sets), "total": sum(each.expected_count for each in sets)}
 
 
 def _csv_text(rows: Iterable[Mapping[str, Any]]) -> str:
@@ -167,7 +197,10 @@ def _form(draft: ExperimentDraft) -> dict[str, Any]:
             form["has_programs"] = bool(plan.programs)
             form["targets"] = fault_targets(plan)
             form["stated"] = [] if draft.source.vary else [variation.name for variation in draft.stated.variations]
-            form["checks"] = offered_checks([plan, *filter(None, map(valid_plan, _of_each_variant(draft)))])
+            form["services"] = offered_services(plan)
+            plans = [plan, *filter(None, map(valid_plan, _of_each_variant(draft)))]
+            kinds = {case.kind for case in draft.failures.cases.values()} if draft.failures else set()
+            form["checks"] = offered_checks(draft.document, plans, kinds)
     with suppress(ScenarioError):  # it plans the standard failures, and a mistake must not take the fields away
         form["combinations"] = draft.combination_count
     return form

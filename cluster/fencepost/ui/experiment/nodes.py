@@ -9,6 +9,7 @@ from itertools import count, cycle, islice
 from string import ascii_lowercase
 from typing import Any
 
+from fencepost.analysis.wording import listed
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario import Document, ScenarioError
 from fencepost.scenario.language.document import read_value
@@ -40,6 +41,17 @@ class NodeLayout:
     def zones(self) -> list[str]:
         """The racks that have a node."""
         return _racks([*self._listed(BROKERS), *self._listed(CONTROLLERS)])
+
+    def rack_warnings(self, written: Document) -> dict[str, str]:
+        """Return a warning for each client's rack that has no node, by path. `written` has the values by path."""
+        warnings = {}
+        for path, value in written.items():
+            racks = map(str, value if isinstance(value, list) else [value])
+            is_rack = path.startswith("clients/") and path.endswith("/rack")
+            if is_rack and (unknown := [rack for rack in racks if rack not in self.zones]):
+                known = f"The nodes are in {listed(self.zones)}" if self.zones else "The nodes have no zones"
+                warnings[path] = f"{path}: no node is in {listed(unknown)}. {known}."
+        return warnings
 
     def shown(self, path: str, text: str) -> str:
         """Return a list of nodes as its length, unless that count stands for other nodes."""

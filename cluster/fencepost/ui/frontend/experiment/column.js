@@ -7,7 +7,7 @@ import { count, listed } from "../format.js";
 import { draftOf, isEdited } from "./draft.js";
 import { addFailuresButton, failuresItem, showLimitsOnce } from "./failures.js";
 import { field, labelled, settingRows, valueFields } from "./fields.js";
-import { openChecks, openFaults, openSettingSearch } from "./menus.js";
+import { openChecks, openFaults, openServices, openSettingSearch } from "./menus.js";
 import { sharing } from "./sharing.js";
 import { sweep } from "./sweep.js";
 import { mistakes, overridesNotice, yamlEditor } from "./yaml-editor.js";
@@ -47,6 +47,16 @@ function removable(draft, group) {
     ),
     h("div.options", {}, settingRows(draft, group, others)),
   );
+}
+
+/** @param {ExperimentDraft} draft @param {SettingGroup} group @param {boolean} isRemovable */
+function groupHeading(draft, { path, title }, isRemovable) {
+  const remove = () => {
+    draft.wantedFocus = "add-service";
+    draft.edit({ remove: path });
+  };
+  const props = { "aria-label": `Remove ${title}` };
+  return h("div.owner", {}, h("h3.grow", {}, title), isRemovable && button("×", remove, "remove", props));
 }
 
 /** @param {ExperimentDraft} draft @param {ExperimentForm} form */
@@ -106,9 +116,15 @@ function settingsForm(draft, form) {
     groupsOf("cluster", "clients").map((group) => {
       const rows = settingRows(draft, group);
       const isOnlyTopic = group.path.startsWith("cluster/") && groupsOf("cluster").length === 2;
-      return h("div", {}, (!isOnlyTopic || showsBrokerConfig) && h("h3", {}, group.title), rows);
+      const isRemovable = groupsOf("cluster").length > 2 && group.path !== "cluster";
+      return h("div", {}, (!isOnlyTopic || showsBrokerConfig) && groupHeading(draft, group, isRemovable), rows);
     }),
-    button("+ Setting", (event) => openSettingSearch(draft, event), "add", { id: "add-setting" }),
+    h(
+      "div.row",
+      {},
+      button("+ Setting", (event) => openSettingSearch(draft, event), "add", { id: "add-setting" }),
+      button("+ Service", (event) => openServices(draft, event), "add", { id: "add-service" }),
+    ),
     h("h3", {}, "Faults"),
     h("div", {}, failuresItem(draft, form)),
     items("steps"),

@@ -196,7 +196,8 @@ export class ExperimentDraft {
     this.#changed();
   }
 
-  async run() {
+  /** @param {string} against The query of an experiment to compare it with. */
+  async run(against = "") {
     if (!(await this.settled())) return;
     this.edit({ since: this.ran?.query }); // this also reads the user's file again, which may have changed
     const form = await this.settled();
@@ -205,6 +206,7 @@ export class ExperimentDraft {
     this.stored.save(undefined);
     this.ran = form;
     this.query = sweep.askedQuery = String(toQuery(source));
+    sweep.against = against;
     this.stored = this.#openStored();
     this.session = null;
     reopen(source);

@@ -51,7 +51,22 @@ export function openChecks(draft, event) {
   const checks = draft.form?.checks;
   if (!checks) return showMenu(event, "Add a check", h("p", {}, "Correct the experiment's mistake first."));
   const items = checks.map(({ text, hint, check }) => ({ text, hint, run: () => draft.addCheck({ check }) }));
-  showMenu(event, "Add a check", itemList(items), h("p.soft", {}, "Edit as YAML covers the other checks."));
+  const footnote = h("p.soft", {}, "Edit as YAML covers the other checks.");
+  showMenu(event, "Add a check", h("div.long-items", {}, itemList(items)), footnote);
+}
+
+/** @param {ExperimentDraft} draft @param {MouseEvent} event */
+export function openServices(draft, event) {
+  const services = draft.form?.services;
+  if (!services) return showMenu(event, "Add a service", h("p", {}, "Correct the experiment's mistake first."));
+  /** @param {Json} edit */
+  const add = async (edit) => {
+    await draft.edit(edit);
+    draft.wantedFocus = "add-service";
+    draft.update();
+  };
+  const items = services.map(({ text, hint, edit }) => ({ text, hint, run: () => add(edit) }));
+  showMenu(event, "Add a service", itemList(items));
 }
 
 /** The settings that have every word, those with the closest names first. @param {SettingGroup[]} groups @param {string} typed */

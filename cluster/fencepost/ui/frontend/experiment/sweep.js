@@ -1,7 +1,7 @@
 // The sweep that the page shows: its job, its progress, and the user's consent to start it.
 
-/** @type {{progress: SweepProgress | null, cancel: (() => void) | null, askedQuery: string, isCatchingUp: boolean}} */
-export const sweep = { progress: null, cancel: null, askedQuery: "", isCatchingUp: false };
+/** @type {{progress: SweepProgress | null, cancel: (() => void) | null, askedQuery: string, against: string, isCatchingUp: boolean}} */
+export const sweep = { progress: null, cancel: null, askedQuery: "", against: "", isCatchingUp: false };
 
 /** @param {Source} source */
 export const isSweep = ({ vary, seeds, variants }) => Boolean(vary?.length || seeds || variants?.length);
@@ -48,6 +48,7 @@ const warnOfStorage = (error) => console.warn("The sweep will not survive a relo
  */
 export function watchSweep(query, receive, startJob) {
   const asked = sweep.askedQuery === query;
+  const against = asked ? sweep.against : "";
   /** The scenario as it was when the sweep began. @type {Source} */ let scenario = {};
   /** The identity, progress and comparison. @type {Json} */ const results = {};
   let stopJob = () => {};
@@ -73,7 +74,8 @@ export function watchSweep(query, receive, startJob) {
     sweep.isCatchingUp = done < Math.min(total, sweep.progress?.done ?? 0);
     if (sweep.isCatchingUp) return receive({});
     for (const { runs } of message.comparison?.rows ?? []) for (const run of runs) Object.assign(run.source, scenario);
-    for (const name of ["identity", "progress", "comparison"]) results[name] = message[name] ?? results[name];
+    for (const name of ["identity", "comparison"]) results[name] = message[name] ?? results[name];
+    if (message.progress) results.progress = { csv: "", ...results.progress, ...message.progress };
     sweep.progress = results.progress ?? null;
     if (message.comparison) keepResults();
     if (message.end || message.error) sweep.cancel = null;
@@ -93,7 +95,7 @@ export function watchSweep(query, receive, startJob) {
     const earlier = await kept(query).catch(warnOfStorage);
     if (isStopped) return;
     const finished = earlier && earlier.progress.done === earlier.progress.total ? earlier.identity : "";
-    stopJob = startJob("sweep", { query, asked, finished }, (message) =>
+    stopJob = startJob("sweep", { query, asked, finished, against }, (message) =>
       message.end?.unasked ? onUnasked(message.end, earlier) : onMessage(message),
     );
   }

@@ -36,7 +36,7 @@ function openTune(draft, form, failed) {
     dialog().close();
     const { kept = [], settings = [] } = known.answer ?? {};
     await draft.edit({ tuned: [...kept, ...settings] });
-    if (!draft.error) await draft.run();
+    if (!draft.error) await draft.run(known.base);
   }
 
   function stop() {

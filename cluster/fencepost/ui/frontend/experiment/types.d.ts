@@ -25,6 +25,7 @@ type ExperimentForm = {
   targets: FaultTarget[];
   /** The common checks that it lacks. An invalid experiment has no list. */
   checks?: OfferedCheck[];
+  services?: { text: string; hint: string; edit: Json }[];
   combinations: number;
   has_range?: boolean;
   seeds: number;
