@@ -45,6 +45,23 @@ def test_producer_with_new_acks_keeps_writing_when_it_reaches_only_the_leader(se
     assert result.value >= 5
 
 
+def test_producer_that_moves_writes_to_its_new_topic():
+    async def main(simulation):
+        target = SimTarget(simulation, replace(SPEC, topics=(TopicSpec("first", 2, 1), *SPEC.topics)))
+        await target.start()
+        samples = SampleClients(target, Mock())
+        for topic in ("first", "orders"):
+            await samples.start(SampleSettings(topic, consumers=0))
+            await asyncio.sleep(2)
+        written = await batches(target)
+        await target.close()
+        return sum(written.values())
+
+    result = run_simulation(main, 1, virtual_time_limit_s=60)
+    assert result.errors == ()
+    assert result.value >= 3
+
+
 def test_sample_set_warns_if_the_new_producer_has_not_sent_in_time(monkeypatch, capsys):
     async def main(simulation):
         target = SimTarget(simulation, SPEC)

@@ -25,11 +25,15 @@ class SendLog:
 
     def __init__(self, workload: Workload, on_outcome: OnOutcome) -> None:
         self._workload, self._on_outcome = workload, on_outcome
-        self._topic = workload.client.writes or ""
         self.pending: dict[str, RecordSent] = {}
         """By name: the records without an outcome."""
         self.partitions = next((one.partitions for one in workload.target.spec.topics if one.name == self._topic), 1)
         """The number of partitions, as far as the producer knows."""
+
+    @property
+    def _topic(self) -> str:
+        """The sample producer can move to another one."""
+        return self._workload.client.writes or ""
 
     async def send(self, producer: Any, make: Callable[[bool], Outgoing]) -> tuple[RecordSent, Exception | None]:
         """Send a record. Return it, with the error if the producer did not queue it.
