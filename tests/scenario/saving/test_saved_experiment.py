@@ -63,6 +63,20 @@ def test_only_a_groups_first_join_in_the_scenario_is_no_outage(stopped_s, waits_
     assert experiment.longest_wait_s == longest_s
 
 
+@pytest.mark.parametrize(("first_seen_s", "longest_s"), [(53, 0.1), (108, None)])
+def test_outage_is_not_ruled_out_for_a_group_that_stopped_before_it_was_observed(first_seen_s, longest_s):
+    billing = [{"name": "billing", "topic": "orders", "group": "billing"}]
+    reset = operation(100, "reset-offsets", group="billing", to="earliest")
+    experiment, _ = save(
+        fault({"reset-offsets": reset.arguments}, until_s=100),
+        operations=[reset],
+        samples=[(50, billing), (97, []), (105, billing)],
+        readers=[ObservedReader("billing", "orders", "billing", "classic", first_seen_s, 120)],
+        read_waits_s={108: 0.1},
+    )
+    assert experiment.longest_wait_s == longest_s
+
+
 def test_nodes_keep_their_ids_if_the_numbers_have_gaps():
     nodes = [*NODES, {"name": "b7", "roles": ["broker"]}, {"name": "c3", "roles": ["controller"]}]
     _, plan = save(fault({"kill": "b7"}, ["b7"]), fault({"pause": "c3"}, ["c3"]), nodes=nodes)

@@ -80,7 +80,7 @@ def saved_experiment(
     _note_differences(draft, layout, recording.layouts, len(history))
     lost = sum(records for at_s, records in recording.losses if period.measured_from_s <= at_s <= period.end_s)
     is_loss_complete = _is_loss_complete(recording, period, lost)
-    wait = longest_wait(recording, period, _late_groups(draft))
+    wait = longest_wait(recording, period, _late_groups(draft), _resuming_groups(draft))
     return SavedExperiment(
         document,
         draft.assumptions,
@@ -97,6 +97,12 @@ def _late_groups(draft: ScenarioDraft) -> set[str]:
     """Return the groups whose members all start after the scenario has begun."""
     members = [client for client in draft.clients.values() if "group" in client]
     return {member["group"] for member in members} - {member["group"] for member in members if "starts" not in member}
+
+
+def _resuming_groups(draft: ScenarioDraft) -> set[str]:
+    """Return the groups that read from the scenario's beginning, and get another member later."""
+    joined = {client["group"] for client in draft.clients.values() if "group" in client and "starts" in client}
+    return joined - _late_groups(draft)
 
 
 def _add_stand_ins(

@@ -6,6 +6,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S
+from fencepost.analysis.wording import listed
 from fencepost.lab.experiment.recording import ExperimentRecording, ObservedWriter
 from fencepost.lab.supervisor.samples import PRODUCER
 from fencepost.scenario.saving.period import SavedPeriod
@@ -19,15 +20,20 @@ class LongestWait:
     remarks: list[str]
 
 
-def longest_wait(recording: ExperimentRecording, period: SavedPeriod, late_groups: Collection[str] = ()) -> LongestWait:
+def longest_wait(
+    recording: ExperimentRecording, period: SavedPeriod, late_groups: Collection[str], resuming_groups: Collection[str]
+) -> LongestWait:
     """Return how long a record waited for its acknowledgement, or in the log for its first fetch.
 
-    `late_groups` have no member when the scenario begins.
+    `late_groups` have no member when the scenario begins. `resuming_groups` have one then, and another later.
     """
     waits_s = _read_waits_s(recording, period) + _restart_waits_s(recording, period, late_groups)
     remarks = []
     may_have_given_up = False
     is_outage_excluded = recording.incomplete_s < period.measured_from_s
+    if unobserved := sorted(set(resuming_groups) - _groups_that_had_read(recording, period)):
+        is_outage_excluded = False
+        remarks.append(f"The restart of {listed(unobserved)} was not measured: it had stopped before observing began.")
     for writer in recording.writers:
         is_sample = _is_sample(writer, recording, period)
         evidence = writer.waits.measure(period.measured_from_s, period.end_s, has_send_times=is_sample)
@@ -68,8 +74,7 @@ def _read_waits_s(recording: ExperimentRecording, period: SavedPeriod) -> list[f
 def _restart_waits_s(recording: ExperimentRecording, period: SavedPeriod, late_groups: Collection[str]) -> list[float]:
     """Return the waits for groups that resumed. As in a simulation, the wait for a group's first join is no harm."""
     # The first join of a group that had never read before is not recorded as a restart.
-    had_read = {reader.group for reader in recording.readers if reader.first_s < period.begin_s}
-    joining = had_read.intersection(late_groups)
+    joining = _groups_that_had_read(recording, period).intersection(late_groups)
     waits_s = []
     for restart in recording.restarts:
         if not period.measured_from_s <= restart.at_s <= period.end_s:
@@ -79,6 +84,10 @@ def _restart_waits_s(recording: ExperimentRecording, period: SavedPeriod, late_g
         elif restart.longest_wait_s:
             waits_s.append(restart.longest_wait_s)
     return waits_s
+
+
+def _groups_that_had_read(recording: ExperimentRecording, period: SavedPeriod) -> set[str]:
+    return {reader.group for reader in recording.readers if reader.first_s < period.begin_s}
 
 
 def _is_sample(writer: ObservedWriter, recording: ExperimentRecording, period: SavedPeriod) -> bool:
