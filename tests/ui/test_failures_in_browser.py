@@ -75,6 +75,7 @@ def test_expected_violation_opens_on_the_comparison_and_leads_to_settings(page: 
     page.goto(f"{url}&{Source(text=EXPECTED_VIOLATION).query}")
     expect(page.locator("#headline")).to_have_text("Check quick failed in 1 of 2 runs (far).")
     expect(page.locator(".verdict").first).to_contain_text("PASS")
+    expect(page.locator(".expectation").first).to_contain_text("the scenario expects quick to fail")
     expect(page.get_by_role("button", name="Find settings")).to_be_visible()
     page.goto(f"{url}&{Source(text=EXPECTED_VIOLATION, variant='far').query}")
     expect(page.locator("#headline")).to_contain_text(re.compile("^Check quick "))

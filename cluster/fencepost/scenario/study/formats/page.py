@@ -49,7 +49,8 @@ def page_data(answer: Answer, source_of: SourceOf) -> dict[str, Any]:
         "name": answer.scenario,
         "detail": answer.size,
         "sentences": [*findings.heading, *(f"{text.removesuffix('.')}." for text in answer.preface)],
-        "closing": _closing(answer),
+        "closing": findings.verdict.closing_line(findings.reason_below_heading or findings.reason),
+        "expectation": _expectation(answer),
         "tone": TONES.get(findings.verdict, ""),
         "warnings": [*answer.warnings, *answer.moments_hint()],
         "failed_checks": answer.failed_checks,
@@ -89,13 +90,11 @@ def led_by_incident(data: dict[str, Any]) -> dict[str, Any]:
     return data if data["tone"] in TONES.values() else data | {"worst_row": 0}
 
 
-def _closing(answer: Answer) -> str:
+def _expectation(answer: Answer) -> str:
     """A PASS below a heading about a failed check needs its reason."""
-    findings = answer.findings
-    line = findings.verdict.closing_line(findings.reason_below_heading or findings.reason)
-    if findings.verdict is PASS and answer.failed_checks:
-        return f"{line} The scenario expects {listed(answer.failed_checks)} to fail."
-    return line
+    if answer.findings.verdict is PASS and answer.failed_checks:
+        return f"It passes because the scenario expects {listed(answer.failed_checks)} to fail."
+    return ""
 
 
 def _first_columns(answer: Answer) -> Collection[Figure]:

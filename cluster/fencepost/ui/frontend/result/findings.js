@@ -16,8 +16,9 @@ export const heading = ({ text, detail, tone = "" }) =>
 export const headingOf = ({ sentences: [text, ...others] }) => heading({ text, detail: others.join(" ") });
 
 /** @param {Findings} findings @param {string[]} stated The warnings that the page already has, each followed by its rows. */
-export const verdict = ({ closing, tone, problems = [], warnings }, stated = []) => [
+export const verdict = ({ closing, expectation, tone, problems = [], warnings }, stated = []) => [
   h(`p.verdict.${["bad", "warn"].includes(tone) ? "bold.loss" : "soft"}`, {}, closing),
+  expectation && h("p.soft.expectation", {}, expectation),
   problems.map((text) => h("p.loss.problem", {}, text)),
   warnings.filter((own) => !stated.some((one) => one.includes(own))).map((text) => h("p.warning", {}, `○ ${text}`)),
 ];

@@ -73,6 +73,8 @@ type ChainPicture = {
 type Findings = {
   sentences: string[];
   closing: string;
+  /** Why a table passes although a check failed. */
+  expectation?: string;
   tone: string;
   problems?: string[];
   /** Those that failed as expected are among them. Results of earlier releases lack them. */
