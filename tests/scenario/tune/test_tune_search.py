@@ -34,7 +34,7 @@ class Model:
     """Each variant is a function from the settings and the seed to its checks."""
 
     redundant_variants = screenable_variants = ()
-    seeds = range(1, 21)
+    seeds, plain_seeds = range(1, 21), [1]
 
     def __init__(self, settings=(SESSION, BROKER, DECOY), **variants):
         self.settings, self.formulas, self.variants = settings, variants, list(variants)
@@ -248,11 +248,12 @@ def screened(formula):
     return model
 
 
-def test_only_the_first_run_and_the_confirmation_have_the_full_load():
+def test_only_the_first_run_the_confirmation_and_the_edges_have_the_full_load():
     model = screened(lambda session, **_: [under("reads", session, 18000)])
-    answer = assignments_of(model.solve().configuration)
+    finding = model.solve()
+    answer, window = assignments_of(finding.configuration), finding.windows[SESSION]
     at_full_load = [run.assignments for run in model.trials if not run.case.is_screened]
-    assert at_full_load == [(), *[answer] * 20]
+    assert at_full_load == [(), *[answer] * 20, (f"session={window.low:f}",), (f"session={window.high:f}",)]
 
 
 def test_variant_with_other_figures_at_a_lower_load_is_not_screened():
@@ -271,7 +272,7 @@ def test_variant_without_faults_or_checks_gets_three_seeds():
     model = Model([SESSION], quiet=lambda **_: [], pause=pause(60000))
     model.redundant_variants = ["quiet"]
     model.solve()
-    assert sum(run.case.variant == "quiet" for run in model.trials) == 1 + 3  # as written, and with the answer
+    assert sum(run.case.variant == "quiet" for run in model.trials) == 1 + 3 + 2  # as written, answer, edges
 
 
 def test_window_ends_where_a_check_of_the_variant_without_faults_breaks():
@@ -336,6 +337,7 @@ def test_windows_of_all_settings_are_measured_in_the_same_rounds():
 def standard_failures(**waits):
     model = Model([SESSION], **{name: lambda wait=wait, **values: wait(**values) for name, wait in waits.items()})
     model.failure_kinds = {name: name for name in waits if name != "own"}
+    model.plain_seeds = model.seeds[:3]
     return model
 
 
@@ -374,6 +376,40 @@ def test_window_ends_where_a_failure_far_from_its_limits_breaks_a_check():
         pause=lambda session, **_: [under("reads", 1000 if session > 8000 else 40000, 30000)],
     )
     assert 8000 < model.solve().windows[SESSION].low <= 8800
+
+
+def one_kind(**targets):
+    model = standard_failures(leader=lambda session, **_: [under("reads", session, 30000)], **targets)
+    model.failure_kinds = dict.fromkeys(model.variants, "silent")
+    return model
+
+
+@pytest.mark.parametrize("failing_seed", [1, 3])
+def test_window_ends_where_another_target_of_the_same_kind_breaks_a_check(failing_seed):
+    model = one_kind(follower=lambda session, seed, **_: [Checked("once", session > 17000 or seed != failing_seed)])
+    window = model.solve().windows[SESSION]
+    assert window.below <= 17000 < window.low <= 19000
+
+
+def test_window_ends_where_only_the_full_load_breaks_a_check():
+    model = screened(lambda session, is_screened, **_: [under("reads", session + (0 if is_screened else 2000), 30000)])
+    assert 25000 <= model.solve().windows[SESSION].high < 28000
+
+
+def test_window_ends_where_a_failure_that_only_its_edge_has_breaks_a_check():
+    model = one_kind()
+    model.formulas["added"] = lambda session, **_: [Checked("once", session > 17000)]
+    model.added_failures = lambda assignments: (
+        {"added": "silent"} if assignments and assignments < ("session=18",) else {}
+    )
+    assert model.solve().windows[SESSION].low > 17000
+
+
+def test_window_ends_at_the_confirmed_value_if_one_edge_after_another_fails(monkeypatch):
+    monkeypatch.setattr("fencepost.scenario.tune.windows._EDGE_ATTEMPTS", 1)
+    finding = one_kind(follower=lambda session, **_: [Checked("once", session > 17000)]).solve()
+    window = finding.windows[SESSION]
+    assert window.below <= 17000 < window.low == finding.configuration[SESSION]
 
 
 def test_case_that_nothing_helps_ends_the_search_before_the_unlikely_moves_of_the_others():

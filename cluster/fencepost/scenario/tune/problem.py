@@ -10,6 +10,7 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_all_plans, make_plan, standard_failures
+from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.planning.what_if import WHAT_IF, describes_failure
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.run.backends.launch import require_backend
@@ -60,6 +61,7 @@ class Problem:
         self.failure_kinds: Mapping[str | None, str] = {
             plan.variant: kind for plan in self.plans if (kind := _failure_kind(plan))
         }
+        self.plain_seeds: Sequence[int] = self.seeds[: FAILURE_SEEDS if self.failure_kinds else 1]
         is_base_quiet = any(plan.steps for plan in self.plans) and not self.plans[0].steps
         adds_no_check = bool(self.failure_kinds) or not self.plans[0].checks
         self.redundant_variants: Collection[str | None] = [None] if is_base_quiet and adds_no_check else []

@@ -157,11 +157,14 @@ class TuneResult:
     brief_seeds: int
     anchors: tuple[Anchor, ...]
     """What kept the seeds from moving the faults of some variant. `timer-phases` also fixes the timers' phases."""
+    plain_seeds: int
+    """The edges of a window pass every variant on this many seeds, at the full load."""
     window_seeds: int
+    """On this many, they pass the variant that limits them."""
     lacks_windows: bool
     """Whether a confirmed search ended while it measured the windows."""
     is_screened: bool
-    """Whether the windows, and the figures of an answer that is not confirmed, were measured at a lower load."""
+    """Whether the search used a lower load. The figures of an answer that is not confirmed are then from it."""
     runs: int
     command: str
     """It runs all variants with the settings. It is empty for a scenario without a file."""
@@ -229,6 +232,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         brief_seeds=BRIEF_SEEDS,
         seeds=len(problem.seeds),
         anchors=tuple(dict.fromkeys(_anchors(problem))),
+        plain_seeds=len(problem.plain_seeds),
         window_seeds=min(WINDOW_SEEDS, len(problem.seeds)),
         lacks_windows=finding.kind == "confirmed" and changes_number and not finding.windows,
         is_screened=any(case.is_screened for case in finding.cases),

@@ -7,13 +7,14 @@ The search works on a few *cases*, at first the variants that fail on one seed:
 2. Make it as mild as the cases allow (`windows`).
 3. Confirm it on all variants and seeds, at the full load. A run that fails becomes a case, and the search starts over
    from the scenario's own settings, because no move has respected that run's checks.
-4. Measure each setting's window.
+4. Measure each setting's window. Both edges must pass a *plain run*: all that `fencepost run` tries by default.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from math import isclose
 from operator import attrgetter
 from typing import Literal, NamedTuple, Protocol
@@ -36,6 +37,8 @@ class Problem(Advisor, Protocol):
     """What the search knows of a scenario."""
 
     seeds: Sequence[int]
+    plain_seeds: Sequence[int]
+    """Those that `fencepost run` uses by default."""
     variants: Sequence[str | None]
     failure_kinds: Mapping[str | None, str]
     """The kind of each variant that is a standard failure."""
@@ -88,6 +91,12 @@ def next_step(problem: Problem, trials: Trials) -> Step:
     return Step((), "", search.finding)
 
 
+def plain_cases(problem: Problem, configuration: Configuration) -> list[Case]:
+    """Return the cases of a plain run with a configuration. With standard failures, it omits the run without any."""
+    variants = [each for each in problem.variants if each is not None or not problem.failure_kinds]
+    return _cases_of([*variants, *problem.added_failures(assignments_of(configuration))], problem.plain_seeds)
+
+
 class _Search:
     def __init__(self, problem: Problem, probe: Probe) -> None:
         self._problem, self._probe = problem, probe
@@ -103,12 +112,13 @@ class _Search:
         for _ in range(_CANDIDATES_MAX):
             self._report("trying settings", self._candidate)
             repair = Repair(problem, probe, self._cases, self._report_repair)
-            repaired, windows = repair.repaired({}), Windows(probe, repair.reasons, problem.seeds)
+            repaired = repair.repaired({})
             if probe.failed(repaired.configuration, self._cases):
                 failure = self._without_solution(repaired)
                 self.finding = replace(failure, risky_fix=self._risky_fix(repaired.configuration))
                 return
             self._report("choosing values", repaired.configuration)
+            windows = Windows(probe, repair.reasons, problem.seeds, partial(plain_cases, problem))
             self._candidate = windows.mildest(repaired.configuration, self._cases)
             self._added_failures = problem.added_failures(assignments_of(self._candidate))
             self._report("confirming", self._candidate)

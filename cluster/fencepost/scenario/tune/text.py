@@ -114,12 +114,17 @@ def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
         yield from _unvaried(result.anchors)
     if result.cures_stated_failure and result.answer == "confirmed":
         yield "The scenario expects checks to be violated. To run it with these settings, also set what-if=true."
-    load = " at a lower load" if result.is_screened else ""
     if any(change.low for change in result.changes):
-        others = ", with the other settings as above" if len(result.changes) > 1 else ""
-        yield f"The edges of a window were tried on {count(result.window_seeds, 'seed')}{load}{others}."
-    elif load and result.answer != "confirmed":
-        yield f"The settings were tried{load}."
+        yield _window_basis(result)
+    elif result.is_screened and result.answer != "confirmed":
+        yield "The settings were tried at a lower load."
+
+
+def _window_basis(result: TuneResult) -> str:
+    variants = "every case of the failures" if result.failures else "every variant" if result.variants else "a run"
+    others = ", with the other settings as above" if len(result.changes) > 1 else ""
+    edges = f"Both edges of a window pass {variants} on {count(result.plain_seeds, 'seed')}{others}."
+    return f"{edges} Values between them were only sampled."
 
 
 def tables(result: TuneResult) -> list[SummaryTable]:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from decimal import Decimal
+from itertools import groupby
+from operator import attrgetter
 from typing import NamedTuple
 
 from fencepost.scenario.study.ranges.search import PROBE_SEEDS, Window
@@ -14,6 +16,9 @@ from fencepost.scenario.tune.trials import UNUSABLE, Case
 
 WINDOW_SEEDS = 5
 """An edge of a window is tried on this many seeds, in the variant that fails beyond it."""
+
+_EDGE_ATTEMPTS = 3
+"""Each attempt may cost a plain run. If this many edges fail theirs, the window ends at the confirmed value."""
 
 _FAR = Decimal("1.7")
 """A recommended value is within this factor of its window's edge, and if it can, in the middle of that stretch."""
@@ -38,10 +43,16 @@ class Conflict(NamedTuple):
 
 
 class Windows:
-    """The windows of the settings that a `repair` has changed."""
+    """The windows of the settings that a `repair` has changed. `plain_cases` are those that an edge must pass."""
 
-    def __init__(self, probe: Probe, reasons: Mapping[Setting, Purpose], seeds: Sequence[int]) -> None:
-        self._probe, self._reasons, self._seeds = probe, reasons, seeds
+    def __init__(
+        self,
+        probe: Probe,
+        reasons: Mapping[Setting, Purpose],
+        seeds: Sequence[int],
+        plain_cases: Callable[[Configuration], Sequence[Case]],
+    ) -> None:
+        self._probe, self._reasons, self._seeds, self._plain_cases = probe, reasons, seeds, plain_cases
 
     def mildest(self, configuration: Configuration, cases: Sequence[Case]) -> Configuration:
         """Drop the changes that are not needed, and move the others back as far as leaves room for other seeds.
@@ -126,7 +137,24 @@ class Windows:
         if not (failed or setting.is_stated):
             end = setting.towards(end, axis.value, _REACH)
         limiting = [trial.run.case for trial in failed] or self._helped(setting, close)
-        return _edge_without_gaps(axis, end, limiting, self._seeds[:WINDOW_SEEDS])
+        return self._confirmed_edge(axis, end, limiting)
+
+    def _confirmed_edge(self, axis: Axis, end: Decimal, limiting: Sequence[Case]) -> Edge:
+        """Find an edge in the `limiting` cases. If it fails a plain run, look nearer to the value in those cases."""
+        for _ in range(_EDGE_ATTEMPTS):
+            edge = _edge_without_gaps(axis, end, limiting, self._seeds[:WINDOW_SEEDS])
+            failed = [] if edge.value == axis.value else self._failed_in_plain_run(axis.at(edge.value))
+            if not failed:
+                return edge
+            end, limiting = edge.value, [*failed, *limiting]
+        return Edge(axis.value, end, limiting[0])
+
+    def _failed_in_plain_run(self, configuration: Configuration) -> list[Case]:
+        """Return the cases that fail on the first seed on which any does. The later seeds are then not run."""
+        for _, cases in groupby(self._plain_cases(configuration), attrgetter("seed")):
+            if failed := self._probe.failed(configuration, cases):
+                return [trial.run.case for trial in failed]
+        return []
 
 
 def _nearer_to_own(axis: Axis, factor: Decimal) -> Decimal:
