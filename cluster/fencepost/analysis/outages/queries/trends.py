@@ -28,7 +28,7 @@ class Sample(NamedTuple):
     """A client's waiting records, the age of the oldest, and how many it has finished in all."""
 
     time_us: int
-    count: int
+    waiting: int
     age_us: int
     finished: int
 
@@ -50,7 +50,7 @@ class BacklogHistory:
         if not all(windows):
             return "unknown"
         ages_us = [fmean(sample.age_us for sample in window) for window in windows]
-        counts = [fmean(sample.count for sample in window) for window in windows]
+        counts = [fmean(sample.waiting for sample in window) for window in windows]
         is_aging = all(later > earlier + _SAME_AGE_US for earlier, later in pairwise(ages_us))
         is_shrinking = counts[-1] < counts[0] - _SAME_COUNT
         is_growing = counts[-1] > counts[0] + _SAME_COUNT and counts == sorted(counts)
@@ -66,7 +66,7 @@ class BacklogHistory:
         first, last = self._windows()[0][0], self.samples[-1]
         length_s = (last.time_us - first.time_us) / US_PER_SECOND
         finished = last.finished - first.finished
-        return finished / length_s, (finished + last.count - first.count) / length_s
+        return finished / length_s, (finished + last.waiting - first.waiting) / length_s
 
     def _windows(self) -> list[list[Sample]]:
         edges_us = [self.samples[-1].time_us + 1 - number * WINDOW_US for number in range(_WINDOWS, -1, -1)]

@@ -212,8 +212,9 @@ class Settling:
     def _sample_backlogs(self) -> list[_Client]:
         """Return the running clients that are behind. One that has been up to date for a while begins afresh."""
         readers = (reader for reader in self._outages.reads.readers() if any(map(self._is_running, reader.members)))
+        clients: list[_Client] = [*self._producers(), *readers]
         behind = []
-        for client in (*self._producers(), *readers):
+        for client in clients:
             sample, is_behind = self._sample(client)
             if is_behind:
                 behind.append(client)
