@@ -400,6 +400,45 @@ def test_standard_failures_have_one_row_for_each_check(command, monkeypatch):
     assert output.count("quick") == 1 and "quick 0.3 s 0.2 s broker-restart" in output
 
 
+@pytest.fixture
+def lingering(command, monkeypatch):
+    """Tune linger.ms under standard failures. `checks_of` takes its value in seconds, and the case."""
+
+    def invoke(checks_of, *options, text=LINGER + "failures: [broker-restart]\n", **fields_of):
+        def simulate(document, overrides, run):
+            linger_s = int(dict(each.split("=") for each in run.assignments).get("linger.ms", 900)) / 1000
+            fields = {name: field_of(linger_s, run.case) for name, field_of in fields_of.items()}
+            return TuneTrial(run, checks_of(linger_s, run.case), **fields)
+
+        monkeypatch.setattr(problem_module, "simulate", simulate)
+        return " ".join(command(text, "--seeds=5", "--vary=linger.ms=100,900", *options).stdout.split())
+
+    return invoke
+
+
+def quick(wait_s):
+    return (Checked("quick", wait_s < 0.3, Margin(wait_s, 0.3, "s")),)
+
+
+@pytest.mark.thorough
+def test_was_is_the_worst_figure_of_a_plain_run_and_each_check_counts_once(lingering):
+    output = lingering(lambda linger_s, case: quick(linger_s * {3: 2, 4: 2.5}.get(case.seed, 1)))
+    assert "quick 0.3 s 1.8 s ✖" in output and "ithout changes" not in output
+    assert output.endswith("meets 1 check.")
+
+
+@pytest.mark.thorough
+def test_was_names_its_seed_if_a_plain_run_passes(lingering):
+    output = lingering(lambda linger_s, case: quick(linger_s if case[:2] == ("broker-restart", 5) else 0.2))
+    assert "quick 0.3 s 0.9 s ✖" in output
+    assert "quick (broker-restart) fails on seed 5, outside a plain run." in output
+
+
+@pytest.mark.thorough
+def test_search_without_an_answer_names_the_seed_of_its_figures(lingering):
+    assert "some cases ran only on seed 1," in lingering(lambda *_: quick(1))
+
+
 def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():
     idle = "steps=[{at: 1s, blackhole: clients -> brokers, idle: 20s}]"
     timeout = Config("request.timeout.ms", "30000", "shop")

@@ -106,7 +106,7 @@ def test_answer_is_confirmed_before_the_last_runs():
     final = model.solve()
     assert model.steps[-1].finding.kind == "confirmed"
     assert model.steps[-1].finding.configuration == final.configuration
-    assert {step.finding.kind for step in model.steps if step.stage != "measuring the windows"} == {"unconfirmed"}
+    assert {step.stage for step in model.steps if step.finding.kind != "unconfirmed"} == {"measuring the windows"}
 
 
 def test_answer_does_not_depend_on_the_order_of_results():

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from decimal import Decimal
 from typing import Any, Literal
@@ -19,7 +19,7 @@ from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, 
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.search import BRIEF_SEEDS, Finding, RiskyFix
+from fencepost.scenario.tune.search import BRIEF_SEEDS, Finding, RiskyFix, plain_cases
 from fencepost.scenario.tune.settings import (
     Choice,
     Configuration,
@@ -29,7 +29,7 @@ from fencepost.scenario.tune.settings import (
     changed,
     companions_in,
 )
-from fencepost.scenario.tune.trials import CRASHED, Checked, TuneTrial
+from fencepost.scenario.tune.trials import CRASHED, Case, Checked, RunSpec, TuneTrial
 from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
 from fencepost.scenario.why.guarantees import weakened
 from fencepost.scenario.why.setting_table import trade_off_of_value
@@ -59,6 +59,9 @@ class Measured:
     is_unknown: bool
     margin: Margin | None
     detail: str
+    seed: int
+    is_in_plain_run: bool
+    """Whether `fencepost run` has the run with this result by default."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,6 +130,10 @@ class TuneResult:
     """What to write in the clients' own files for a confirmed answer."""
     companions: tuple[Companions, ...]
     checks: tuple[TunedCheck, ...]
+    stated_checks: int
+    """The number of checks in the scenario and its own variants."""
+    partial_baseline_seed: int | None
+    """The seed on which every variant ran without changes, if the other seeds of a plain run did not."""
     conflict: TunedConflict | None
     unmoved: tuple[TunedCheck, ...]
     account: tuple[str, ...]
@@ -187,21 +194,9 @@ class TuneResult:
 def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = "") -> TuneResult:
     """Return the answer so far."""
     configuration, settings = finding.configuration, assignments_of(finding.configuration)
-    before, after = _trials_with({}, trials), _trials_with(configuration, trials)
-    stated = [check.id for check in problem.plans[0].checks]
-    names = [CheckName(plan.variant, check.id) for plan in problem.plans for check in plan.checks]
-    ran = [CheckName(trial.run.case.variant, check.id) for trial in after for check in trial.checks]
-    of_added_failures = [name for name in ran if name.variant not in problem.variants and name.id in stated]
-    checks = {
-        name: TunedCheck(*name, _measured(name, before), _measured(name, after))
-        for name in dict.fromkeys((*names, *of_added_failures, *penalties_of([*before, *after])))
-    }
+    after, checks = _trials_with(configuration, trials), _checks(problem, configuration, trials)
     failed = [trial for trial in after for name in finding.unmoved[:1] if name in penalties_of([trial])]
-    dropped = (
-        DroppedChecks(plan.variant, tuple(name for name in stated if CheckName(plan.variant, name) not in names))
-        for plan in problem.plans
-        if plan.variant not in problem.failure_kinds
-    )
+    has_plain_baseline = all(RunSpec((), case) in trials for case in plain_cases(problem, {}))
     pairs = zip(problem.plans_with(()), problem.plans_with(settings), strict=True)
     tried = {assignment.partition("=")[0] for run in trials for assignment in run.assignments}
     changes_number = any(isinstance(setting, Number) for setting in configuration)
@@ -212,13 +207,15 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         edits=edits_for(problem.plans[0], settings) if finding.kind == "confirmed" else (),
         companions=tuple(dict.fromkeys(_companions(finding))),
         checks=tuple(checks.values()),
+        stated_checks=len({check.id for plan in problem.plans for check in plan.scenario.expect}),
+        partial_baseline_seed=None if has_plain_baseline else problem.seeds[0],
         conflict=finding.conflict and _conflict(finding.conflict, configuration, trials),
         unmoved=tuple(checks[name] for name in finding.unmoved),
         account=failed[0].account if failed else (),
         unmoved_seed=failed[0].run.case.seed if failed else None,
         cause=failed[0].cause if failed else "",
         tried=tuple(sorted(tried)),
-        dropped_checks=tuple(each for each in dropped if each.ids),
+        dropped_checks=tuple(_dropped_checks(problem)),
         crashes=tuple(
             sorted({check.detail for trial in trials.values() for check in trial.checks if check.id == CRASHED})
         ),
@@ -239,6 +236,39 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         runs=len(trials),
         command=file and _command(problem, file, settings),
     )
+
+
+def _checks(problem: Problem, configuration: Configuration, trials: Trials) -> dict[CheckName, TunedCheck]:
+    """Return the scenario's checks in each variant that has them, and the built-in ones that fail."""
+    before, after = _trials_with({}, trials), _trials_with(configuration, trials)
+    planned = [CheckName(plan.variant, check.id) for plan in problem.plans for check in plan.checks]
+    stated = {name.id for name in planned}
+    ran = (CheckName(trial.run.case.variant, check.id) for trial in after for check in trial.checks)
+    of_added_failures = [name for name in ran if name.variant not in problem.variants and name.id in stated]
+    plain = set(plain_cases(problem, {}))
+
+    def check(name: CheckName) -> TunedCheck:
+        now = _measured(name, after, plain)
+        return TunedCheck(*name, _baseline(name, before, plain) if configuration else now, now)
+
+    return {name: check(name) for name in (*planned, *of_added_failures, *penalties_of([*before, *after]))}
+
+
+def _baseline(name: CheckName, trials: Sequence[TuneTrial], plain: Collection[Case]) -> Measured | None:
+    """Return the result that a plain run shows, unless the check fails only in other runs."""
+    shown = _measured(name, (trial for trial in trials if trial.run.case in plain), plain)
+    worst = _measured(name, trials, plain)
+    if shown is None or worst is None:
+        return worst
+    return worst if shown.passes and not worst.passes else shown
+
+
+def _dropped_checks(problem: Problem) -> Iterator[DroppedChecks]:
+    stated = [check.id for check in problem.plans[0].checks]
+    for plan in (plan for plan in problem.plans if plan.variant not in problem.failure_kinds):
+        kept = {check.id for check in plan.checks}
+        if dropped := tuple(name for name in stated if name not in kept):
+            yield DroppedChecks(plan.variant, dropped)
 
 
 def _shortens_broker_session(problem: Problem, finding: Finding) -> bool:
@@ -269,13 +299,18 @@ def _trials_with(configuration: Configuration, trials: Trials) -> list[TuneTrial
     return sorted(kept, key=lambda trial: (trial.run.case.seed, trial.run.case.variant or ""))
 
 
-def _measured(name: CheckName, trials: Iterable[TuneTrial]) -> Measured | None:
+def _measured(name: CheckName, trials: Iterable[TuneTrial], plain: Collection[Case] = ()) -> Measured | None:
+    """Return a check's worst result in some trials. `plain` are the cases of a plain run."""
+
     def badness(check: Checked) -> tuple[bool, float]:
         return not check.passes, check.margin.excess if check.margin else float("-inf")
 
     own = (trial for trial in trials if trial.run.case.variant == name.variant)
-    worst = max((check for trial in own for check in trial.checks if check.id == name.id), key=badness, default=None)
-    return worst and Measured(worst.passes, worst.is_unknown, worst.margin, worst.detail)
+    results = [(check, trial.run.case) for trial in own for check in trial.checks if check.id == name.id]
+    if not results:
+        return None
+    worst, case = max(results, key=lambda result: badness(result[0]))
+    return Measured(worst.passes, worst.is_unknown, worst.margin, worst.detail, case.seed, case in plain)
 
 
 def _change(setting: Setting, finding: Finding, trials: Trials) -> TunedSetting:

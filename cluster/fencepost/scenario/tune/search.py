@@ -7,7 +7,8 @@ The search works on a few *cases*, at first the variants that fail on one seed:
 2. Make it as mild as the cases allow (`windows`).
 3. Confirm it on all variants and seeds, at the full load. A run that fails becomes a case, and the search starts over
    from the scenario's own settings, because no move has respected that run's checks.
-4. Measure each setting's window. Both edges must pass a *plain run*: all that `fencepost run` tries by default.
+4. For comparison, complete a *plain run* of the scenario as it is: all that `fencepost run` tries by default.
+5. Measure each setting's window. Both edges must pass a plain run.
 """
 
 from __future__ import annotations
@@ -123,12 +124,16 @@ class _Search:
             self._added_failures = problem.added_failures(assignments_of(self._candidate))
             self._report("confirming", self._candidate)
             if not any(map(self._add_failing, self._confirmation_batches())):
-                self.stage = "measuring the windows"
                 self.finding = replace(self.finding, kind="confirmed", brief_kinds=self._brief_kinds())
-                if any(isinstance(setting, Number) for setting in self._candidate):
-                    measured = windows.measured(self._candidate, *self._window_cases())
-                    self.finding = replace(self.finding, windows=measured)
+                self._measure_answer(windows)
                 return
+
+    def _measure_answer(self, windows: Windows) -> None:
+        self.stage = "comparing with the scenario as it is"
+        self._probe.trials({}, plain_cases(self._problem, {}))
+        if any(isinstance(setting, Number) for setting in self._candidate):
+            self.stage = "measuring the windows"
+            self.finding = replace(self.finding, windows=windows.measured(self._candidate, *self._window_cases()))
 
     @property
     def _variants(self) -> list[str | None]:

@@ -62,7 +62,7 @@ def _answer(result: TuneResult) -> str:
 def reason(result: TuneResult) -> str:
     """Return the sentence that follows the verdict."""
     if result.answer == "confirmed":
-        checks = count(len(result.checks), "check") if result.checks else "the built-in checks"
+        checks = count(result.stated_checks, "check") if result.stated_checks else "the built-in checks"
         return f"{'one configuration' if result.settings else 'the scenario already'} meets {checks}."
     if result.conflict is not None:
         return f"{' and '.join(side.id for side in result.conflict.sides)} conflict."
@@ -73,6 +73,8 @@ def reason(result: TuneResult) -> str:
 
 def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
     """Yield the paragraphs that follow the tables."""
+    if origins := " ".join(_baseline_origins(result)):
+        yield origins
     if result.conflict is not None:
         yield " ".join(_nearest_limits(result.conflict.sides))
     if result.answer in ("conflict", "unmoved") and result.settings:
@@ -120,6 +122,17 @@ def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
         yield "The settings were tried at a lower load."
 
 
+def _baseline_origins(result: TuneResult) -> Iterator[str]:
+    """Yield where the figures without changes come from, if `fencepost run` may show others."""
+    if result.failures and (seed := result.partial_baseline_seed) is not None:
+        yield f"Without changes, some cases ran only on seed {seed}, so a plain run may show higher figures."
+    if not result.settings:
+        return
+    for check in map(_worst_before, _alike_checks(result).values()) if _has_many_variants(result) else result.checks:
+        if check.before is not None and not check.before.is_in_plain_run and not check.before.passes:
+            yield f"Without changes, {_label(check)} fails on seed {check.before.seed}, outside a plain run."
+
+
 def _window_basis(result: TuneResult) -> str:
     variants = "every case of the failures" if result.failures else "every variant" if result.variants else "a run"
     others = ", with the other settings as above" if len(result.changes) > 1 else ""
@@ -131,9 +144,12 @@ def tables(result: TuneResult) -> list[SummaryTable]:
     """Return the tables of edits and settings, if there is a recommendation, and that of checks."""
     changes = result.changes if result.answer == "confirmed" else ()
     settings = SummaryTable(_SETTING_HEADINGS, [SummaryRow(_setting_cells(change)) for change in changes])
-    has_many_variants = bool(result.failures) or result.variants > _LISTED_VARIANTS_MAX
-    checks = _worst_checks(result) if has_many_variants else _all_checks(result)
+    checks = _worst_checks(result) if _has_many_variants(result) else _all_checks(result)
     return [table for table in (_edits(result), settings, checks) if table.rows]
+
+
+def _has_many_variants(result: TuneResult) -> bool:
+    return bool(result.failures) or result.variants > _LISTED_VARIANTS_MAX
 
 
 def _edits(result: TuneResult) -> SummaryTable:
@@ -152,18 +168,34 @@ def _all_checks(result: TuneResult) -> SummaryTable:
     return SummaryTable(headings, rows, label_count=2)
 
 
-def _worst_checks(result: TuneResult) -> SummaryTable:
-    """Return one row for each check and limit, with the variant that is now the worst."""
+def _alike_checks(result: TuneResult) -> dict[tuple[str, str], list[TunedCheck]]:
+    """Group the variants' checks by their ID and their limit."""
     limits = {check.id: limit for check in result.checks if (limit := _limit_of(check))}  # a run may lack the figure
     alike: dict[tuple[str, str], list[TunedCheck]] = {}
     for check in result.checks:
         alike.setdefault((check.id, _limit_of(check) or limits.get(check.id, "")), []).append(check)
+    return alike
+
+
+def _worst_before(checks: Sequence[TunedCheck]) -> TunedCheck:
+    """Return the one that was worst. Among those with the same outcome, the results of a plain run come first."""
+
+    def precedence(check: TunedCheck) -> tuple[int, bool, float]:
+        outcome, excess = _badness(check.before)
+        return outcome, check.before is not None and check.before.is_in_plain_run, excess
+
+    return max(checks, key=precedence)
+
+
+def _worst_checks(result: TuneResult) -> SummaryTable:
+    """Return one row for each check and limit, with the variant that is now the worst."""
     rows = []
-    for (name, limit), checks in alike.items():
-        before = max((check.before for check in checks), key=_badness)
+    for (name, limit), checks in _alike_checks(result).items():
         worst = max(checks, key=lambda check: _badness(check.after))
         differs = len({_badness(check.after) for check in checks if check.after}) > 1 or len(checks) == 1
-        figures = (_cell(before), _cell(worst.after)) if result.settings else (_cell(before),)
+        figures = (
+            (_cell(_worst_before(checks).before), _cell(worst.after)) if result.settings else (_cell(worst.after),)
+        )
         cells = name, limit, *figures, (worst.variant or "as written") if differs else ""
         rows.append(SummaryRow(cells, needs_attention=worst.after is not None and not worst.after.passes))
     headings = ("was", "now") if result.settings else ("worst",)
