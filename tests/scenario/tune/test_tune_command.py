@@ -21,6 +21,7 @@ from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.study.variations import parse_variation
 from fencepost.scenario.tune import problem as problem_module
 from fencepost.scenario.tune import trials
+from fencepost.scenario.tune.capacity import checks_needing_instances
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.settings import CURE, key_of
 from fencepost.scenario.tune.trials import Case, Checked, RunSpec, TuneTrial
@@ -437,6 +438,58 @@ def test_was_names_its_seed_if_a_plain_run_passes(lingering):
 @pytest.mark.thorough
 def test_search_without_an_answer_names_the_seed_of_its_figures(lingering):
     assert "some cases ran only on seed 1," in lingering(lambda *_: quick(1))
+
+
+@pytest.mark.thorough
+def test_answer_does_not_claim_a_check_under_the_kinds_that_it_omits(lingering):
+    text = LINGER.replace("id: quick,", "id: quick, under: [no-failure],") + "failures: [broker-restart]\n"
+    output = lingering(lambda linger_s, case: quick(linger_s) if case.variant == "no-failure" else (), text=text)
+    assert output.startswith(
+        "Set linger.ms=100. Then every check holds where it applies, under broker-restart and with"
+    )
+    assert "Check quick applies only under no-failure." in output and output.endswith("meets 1 check.")
+
+
+@pytest.mark.parametrize(
+    ("links", "is_endless", "shortage"),
+    [
+        ({"overloaded"}, True, "instances"),
+        ({"hot-partition"}, True, "partitions"),
+        ({"overloaded", "uneven"}, True, None),
+        ({"overloaded"}, False, None),
+        (set(), True, None),
+    ],
+)
+def test_search_without_an_answer_says_what_a_reader_that_never_catches_up_lacks(
+    lingering, links, is_endless, shortage
+):
+    checks = (Checked("quick", False, Margin(60, 0.3, "s", is_endless=is_endless)),)
+    output = lingering(lambda *_: checks, text=LINGER, links=lambda *_: frozenset(links))
+    assert re.findall(r"Only more (\w+)", output) == ([shortage] if shortage else [])
+
+
+@pytest.mark.parametrize(
+    ("waits_s", "needing"),
+    [({"linger.ms=1": 9}, ["quick"]), ({"linger.ms=1": 0.1}, []), ({}, [])],
+    ids=["another setting fails", "another setting helps", "no other setting was tried"],
+)
+def test_only_instances_help_if_other_settings_were_tried_in_vain(waits_s, needing):
+    answer = ("worker/instances=3",)
+    waits_s = {(): 9, answer: 0.1} | {(setting,): wait_s for setting, wait_s in waits_s.items()}
+    runs = {RunSpec(settings, Case(None, 1)): quick(wait_s) for settings, wait_s in waits_s.items()}
+    assert checks_needing_instances({run: TuneTrial(run, checks) for run, checks in runs.items()}) == needing
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("own", "wanted"), [(1, 3), (3, 1)])
+def test_answer_says_that_only_more_instances_help(command, monkeypatch, own, wanted):
+    def simulate(document, overrides, run):
+        return TuneTrial(run, quick(0.1 if f"shop/instances={wanted}" in run.assignments else 9))
+
+    monkeypatch.setattr(problem_module, "simulate", simulate)
+    done = command(LINGER, f"--set=clients/shop/instances={own}", "--vary=linger.ms=1,900", "--vary=shop/instances=1,3")
+    output = " ".join(done.stdout.split())
+    assert done.exit_code == 0 and ("quick held only with more instances" in output) == (wanted > own)
 
 
 def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():

@@ -262,6 +262,16 @@ def test_variant_with_other_figures_at_a_lower_load_is_not_screened():
     assert sum(run.case.is_screened for run in model.trials) == 1
 
 
+def test_variant_whose_wait_has_no_end_only_at_the_full_load_is_not_screened():
+    def reads(session, is_screened, **_):
+        is_late = session > 18000
+        return [Checked("reads", not is_late, Margin(session / 1000, 18, "s", is_endless=is_late and not is_screened))]
+
+    model = screened(reads)
+    assert model.solve().kind == "confirmed"
+    assert sum(run.case.is_screened for run in model.trials) == 1
+
+
 def test_answer_that_holds_only_at_a_lower_load_is_not_confirmed():
     model = screened(lambda session, is_screened, **_: [under("reads", session + (0 if is_screened else 9000), 18000)])
     finding = model.solve()

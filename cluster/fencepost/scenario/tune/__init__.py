@@ -8,6 +8,7 @@ windows     chooses values inside their windows, and measures windows and confli
 search      chooses the next runs from the trials so far, without simulating anything
 candidates  the settings that are worth trying and safe to change
 problem     a scenario's variants and candidates, and the rounds of runs
+capacity    whether a check needs more instances
 result      the answer as data
 running     a search on a pool of workers, with a time limit
 text        the answer for a terminal and for a summary

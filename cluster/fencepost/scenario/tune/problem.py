@@ -61,6 +61,8 @@ class Problem:
         self.failure_kinds: Mapping[str | None, str] = {
             plan.variant: kind for plan in self.plans if (kind := _failure_kind(plan))
         }
+        self.under = standard_failures(document, self.overrides).under
+        """The kinds of failure of each check that applies only to some."""
         self.plain_seeds: Sequence[int] = self.seeds[: FAILURE_SEEDS if self.failure_kinds else 1]
         is_base_quiet = any(plan.steps for plan in self.plans) and not self.plans[0].steps
         adds_no_check = bool(self.failure_kinds) or not self.plans[0].checks

@@ -17,6 +17,7 @@ from fencepost.scenario.language.planning.broker_session import (
 )
 from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_override
+from fencepost.scenario.tune.capacity import Shortage, checks_needing_instances, shortage_of
 from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.search import BRIEF_SEEDS, Finding, RiskyFix, plain_cases
@@ -28,6 +29,7 @@ from fencepost.scenario.tune.settings import (
     assignments_of,
     changed,
     companions_in,
+    key_of,
 )
 from fencepost.scenario.tune.trials import CRASHED, Case, Checked, RunSpec, TuneTrial
 from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
@@ -141,6 +143,10 @@ class TuneResult:
     unmoved_seed: int | None
     """The seed of that run."""
     cause: str
+    shortage: Shortage | None
+    """What a reader lacks in that run, if it can never catch up."""
+    needing_instances: tuple[str, ...]
+    """The checks that did not hold without the answer's instances, whatever else was tried."""
     tried: tuple[str, ...]
     """The names of all settings that were tried."""
     dropped_checks: tuple[DroppedChecks, ...]
@@ -158,6 +164,8 @@ class TuneResult:
     """Without the standard failures."""
     failures: tuple[str, ...]
     """The kinds of standard failure."""
+    under: dict[str, tuple[str, ...]]
+    """The kinds of each check that applies only to some."""
     seeds: int
     brief_failures: tuple[str, ...]
     """The kinds that were confirmed on only `brief_seeds`, because their waits stay below half of their limits."""
@@ -200,10 +208,12 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
     pairs = zip(problem.plans_with(()), problem.plans_with(settings), strict=True)
     tried = {assignment.partition("=")[0] for run in trials for assignment in run.assignments}
     changes_number = any(isinstance(setting, Number) for setting in configuration)
+    changes = tuple(_change(setting, finding, trials) for setting in configuration)
+    adds_instances = finding.kind == "confirmed" and any(map(_adds_instances, changes))
     return TuneResult(
         answer=finding.kind,
         settings=settings,
-        changes=tuple(_change(setting, finding, trials) for setting in configuration),
+        changes=changes,
         edits=edits_for(problem.plans[0], settings) if finding.kind == "confirmed" else (),
         companions=tuple(dict.fromkeys(_companions(finding))),
         checks=tuple(checks.values()),
@@ -214,6 +224,8 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         account=failed[0].account if failed else (),
         unmoved_seed=failed[0].run.case.seed if failed else None,
         cause=failed[0].cause if failed else "",
+        shortage=shortage_of(failed[0]) if failed else None,
+        needing_instances=tuple(checks_needing_instances(trials)) if adds_instances else (),
         tried=tuple(sorted(tried)),
         dropped_checks=tuple(_dropped_checks(problem)),
         crashes=tuple(
@@ -225,6 +237,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         cures_stated_failure=problem.cures_stated_failure,
         variants=len(problem.variants) - len(problem.failure_kinds) - 1,
         failures=tuple(dict.fromkeys(problem.failure_kinds.values())),
+        under={check: tuple(kinds) for check, kinds in problem.under.items()},
         brief_failures=tuple(sorted(finding.brief_kinds)) if len(problem.seeds) > BRIEF_SEEDS else (),
         brief_seeds=BRIEF_SEEDS,
         seeds=len(problem.seeds),
@@ -261,6 +274,10 @@ def _baseline(name: CheckName, trials: Sequence[TuneTrial], plain: Collection[Ca
     if shown is None or worst is None:
         return worst
     return worst if shown.passes and not worst.passes else shown
+
+
+def _adds_instances(change: TunedSetting) -> bool:
+    return key_of(change.name) == "instances" and int(change.value) > int(change.was or 1)
 
 
 def _dropped_checks(problem: Problem) -> Iterator[DroppedChecks]:

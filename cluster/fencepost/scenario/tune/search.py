@@ -278,7 +278,10 @@ def _cases_of(variants: Collection[str | None], seeds: Sequence[int]) -> list[Ca
 
 
 def _is_alike(screened: TuneTrial, full: TuneTrial) -> bool:
-    if [(check.id, check.passes) for check in screened.checks] != [(check.id, check.passes) for check in full.checks]:
+    def outcomes(trial: TuneTrial) -> list[tuple[str, bool, bool]]:
+        return [(check.id, check.passes, bool(check.margin and check.margin.is_endless)) for check in trial.checks]
+
+    if outcomes(screened) != outcomes(full):
         return False
     return all(
         isclose(one.margin.figure, other.margin.figure, abs_tol=_SCREENING_TOLERANCE * abs(other.margin.limit))

@@ -11,6 +11,7 @@ from fencepost.analysis.report.markdown import Failure, MarkdownSummary, Summary
 from fencepost.analysis.report.result import Margin
 from fencepost.analysis.wording import count, first_few, listed
 from fencepost.base.columns import aligned
+from fencepost.scenario.language.keys.failures import NO_FAILURE
 from fencepost.scenario.language.planning.broker_session import (
     BROKER_SESSION,
 )
@@ -26,11 +27,22 @@ _ANCHORS = {
     "client": "a client has starts or count",
     "set-up": "a step at 0s has a duration or a successor",
 }
+_SHORTAGES = {
+    "instances": "A reader gets more than it can process. Only more instances or less work per record can help.",
+    "partitions": (
+        "One partition gets more records than an instance can process. "
+        "Only more partitions and instances, an even spread or less work per record can help."
+    ),
+}
 
 
 def headline(result: TuneResult) -> str:
     """Return the answer in a few sentences, with the risk of a shorter broker session."""
     sentences = [_answer(result)]
+    if result.needing_instances:
+        sentences.append(f"Whatever else was tried, {listed(result.needing_instances)} held only with more instances.")
+    if result.shortage is not None:
+        sentences.append(_SHORTAGES[result.shortage])
     if result.session_risk:
         sentences.append(f"A shorter broker session has a risk: {result.session_risk}.")
     if (alternative := result.risky_alternative) is not None:
@@ -107,6 +119,8 @@ def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
     for ids in dict.fromkeys(dropped.ids for dropped in result.dropped_checks):
         variants = [str(dropped.variant) for dropped in result.dropped_checks if dropped.ids == ids]
         yield f"The patch of {listed(variants)} drops the scenario's {'checks' if ids[1:] else 'check'} {listed(ids)}."
+    if result.under:
+        yield " ".join(f"Check {name} applies only under {listed(kinds)}." for name, kinds in result.under.items())
     if result.brief_failures:
         yield (
             f"Confirmed on {result.brief_seeds} seeds, because their waits stay below half of their limits: "
@@ -255,13 +269,16 @@ def summary_of(result: TuneResult, command: str) -> MarkdownSummary:
 
 
 def _where(result: TuneResult) -> str:
-    kinds = len(result.failures)
-    failures = f"under all {kinds} kinds of failure" if kinds > 2 else ""
-    if 1 <= kinds <= 2:
-        failures = f"under {listed(result.failures)}"
-    variants = {0: "", 1: "in the variant", 2: "in both variants"}.get(result.variants, "in all variants")
-    places = " and ".join(filter(None, (failures, variants)))
-    return places and f" {places}"
+    kinds = [kind for kind in result.failures if kind != NO_FAILURE]
+    places = []
+    if kinds:
+        places.append(f"under all {len(kinds)} kinds of failure" if len(kinds) > 2 else f"under {listed(kinds)}")
+    if NO_FAILURE in result.failures:
+        places.append("without a failure")
+    if result.variants:
+        places.append({1: "in the variant", 2: "in both variants"}.get(result.variants, "in all variants"))
+    scope = " where it applies," if result.under else ""
+    return f"{scope} {' and '.join(places)}" if places else ""
 
 
 def _seeds(result: TuneResult) -> str:
