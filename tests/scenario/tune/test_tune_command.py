@@ -10,6 +10,8 @@ from typer.testing import CliRunner
 
 import fencepost
 from fencepost.analysis.account.link import Config
+from fencepost.analysis.outages.amount import Amount
+from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.result import Margin
 from fencepost.cli.experiments import tune as tune_command
 from fencepost.scenario import ScenarioError, read_document
@@ -490,6 +492,19 @@ def test_answer_says_that_only_more_instances_help(command, monkeypatch, own, wa
     done = command(LINGER, f"--set=clients/shop/instances={own}", "--vary=linger.ms=1,900", "--vary=shop/instances=1,3")
     output = " ".join(done.stdout.split())
     assert done.exit_code == 0 and ("quick held only with more instances" in output) == (wanted > own)
+
+
+@pytest.mark.thorough
+def test_answer_shows_what_it_made_worse(lingering):
+    def failed_sends(linger_s, case):
+        return {Figure("failed", "shop"): Amount(4 if linger_s < 0.9 and case.variant else 0)}
+
+    def output(*options):
+        return lingering(lambda linger_s, _: quick(linger_s), *options, figures=failed_sends)
+
+    assert "made worse was now most in failed sends of shop 0 4 broker-restart" in output()
+    (effect,) = json.loads(output("--json"))["side_effects"]
+    assert (effect["figure"], effect["before"]["value"], effect["after"]["value"]) == ("failed(shop)", 0, 4)
 
 
 def test_remedy_that_removes_the_cause_comes_before_a_shorter_timeout():

@@ -31,6 +31,7 @@ from fencepost.scenario.tune.settings import (
     companions_in,
     key_of,
 )
+from fencepost.scenario.tune.side_effects import SideEffect, side_effects
 from fencepost.scenario.tune.trials import CRASHED, Case, Checked, RunSpec, TuneTrial
 from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
 from fencepost.scenario.why.guarantees import weakened
@@ -132,6 +133,8 @@ class TuneResult:
     """What to write in the clients' own files for a confirmed answer."""
     companions: tuple[Companions, ...]
     checks: tuple[TunedCheck, ...]
+    side_effects: tuple[SideEffect, ...]
+    """What a confirmed answer made worse."""
     stated_checks: int
     """The number of checks in the scenario and its own variants."""
     partial_baseline_seed: int | None
@@ -196,7 +199,8 @@ class TuneResult:
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints."""
-        return {"verdict": self.verdict.run, **asdict(self)}
+        effects = [asdict(effect) | {"figure": effect.figure.name} for effect in self.side_effects]
+        return {"verdict": self.verdict.run, **asdict(self), "side_effects": effects}
 
 
 def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = "") -> TuneResult:
@@ -208,15 +212,17 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
     pairs = zip(problem.plans_with(()), problem.plans_with(settings), strict=True)
     tried = {assignment.partition("=")[0] for run in trials for assignment in run.assignments}
     changes_number = any(isinstance(setting, Number) for setting in configuration)
+    is_confirmed = finding.kind == "confirmed"
     changes = tuple(_change(setting, finding, trials) for setting in configuration)
-    adds_instances = finding.kind == "confirmed" and any(map(_adds_instances, changes))
+    adds_instances = is_confirmed and any(map(_adds_instances, changes))
     return TuneResult(
         answer=finding.kind,
         settings=settings,
         changes=changes,
-        edits=edits_for(problem.plans[0], settings) if finding.kind == "confirmed" else (),
+        edits=edits_for(problem.plans[0], settings) if is_confirmed else (),
         companions=tuple(dict.fromkeys(_companions(finding))),
         checks=tuple(checks.values()),
+        side_effects=tuple(side_effects(settings, trials, problem.failure_kinds)) if is_confirmed else (),
         stated_checks=len({check.id for plan in problem.plans for check in plan.scenario.expect}),
         partial_baseline_seed=None if has_plain_baseline else problem.seeds[0],
         conflict=finding.conflict and _conflict(finding.conflict, configuration, trials),
@@ -244,7 +250,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         anchors=tuple(dict.fromkeys(_anchors(problem))),
         plain_seeds=len(problem.plain_seeds),
         window_seeds=min(WINDOW_SEEDS, len(problem.seeds)),
-        lacks_windows=finding.kind == "confirmed" and changes_number and not finding.windows,
+        lacks_windows=is_confirmed and changes_number and not finding.windows,
         is_screened=any(case.is_screened for case in finding.cases),
         runs=len(trials),
         command=file and _command(problem, file, settings),

@@ -17,10 +17,12 @@ from fencepost.scenario.language.planning.broker_session import (
 )
 from fencepost.scenario.language.planning.step_jitter import Anchor
 from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, TunedSetting, TuneResult
+from fencepost.scenario.tune.side_effects import SideEffect
 
 _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too high breaks")
 _EDIT_HEADINGS = ("file", "section", "write", "note")
 _CHECK_HEADINGS = ("variant", "check", "limit", "was", "now")
+_SIDE_EFFECT_HEADINGS = ("made worse", "was", "now", "most in")
 _LISTED_VARIANTS_MAX = 4
 _ANCHORS = {
     "window": "a check's scope has fixed times",
@@ -113,7 +115,7 @@ def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
     if result.lacks_windows and not is_running:
         yield "The search was interrupted before it had measured the windows."
     if costs and result.answer == "confirmed":
-        evidence = "" if result.lacks_windows else " that no variant showed"
+        evidence = "" if result.lacks_windows or result.side_effects else " that no variant showed"
         yield f"{'Trade-offs' if costs[1:] else 'A trade-off'}{evidence}: {'; '.join(costs)}."
     yield from (f"With these settings, {consequence}." for consequence in result.weakened)
     for ids in dict.fromkeys(dropped.ids for dropped in result.dropped_checks):
@@ -155,11 +157,14 @@ def _window_basis(result: TuneResult) -> str:
 
 
 def tables(result: TuneResult) -> list[SummaryTable]:
-    """Return the tables of edits and settings, if there is a recommendation, and that of checks."""
+    """Return the tables of edits and settings, if there is a recommendation, and those of checks and side effects."""
     changes = result.changes if result.answer == "confirmed" else ()
     settings = SummaryTable(_SETTING_HEADINGS, [SummaryRow(_setting_cells(change)) for change in changes])
     checks = _worst_checks(result) if _has_many_variants(result) else _all_checks(result)
-    return [table for table in (_edits(result), settings, checks) if table.rows]
+    side_effects = SummaryTable(
+        _SIDE_EFFECT_HEADINGS, [SummaryRow(_side_effect_cells(each)) for each in result.side_effects]
+    )
+    return [table for table in (_edits(result), settings, checks, side_effects) if table.rows]
 
 
 def _has_many_variants(result: TuneResult) -> bool:
@@ -323,6 +328,11 @@ def _setting_cells(change: TunedSetting) -> tuple[str, ...]:
     window = change.low if change.low == change.high else f"{change.low} to {change.high}"
     breaks = ", ".join(change.too_low_breaks), ", ".join(change.too_high_breaks)
     return change.name, change.was or "default", change.value, window, *breaks
+
+
+def _side_effect_cells(effect: SideEffect) -> tuple[str, ...]:
+    figure = effect.figure
+    return figure.title, effect.before.text(figure.text), effect.after.text(figure.text), effect.variant or "as written"
 
 
 def _check_cells(check: TunedCheck) -> tuple[str, ...]:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from math import log
 from typing import NamedTuple
 
 from fencepost.analysis.account.link import Account, Config
-from fencepost.analysis.report import CheckResult
+from fencepost.analysis.outages.amount import Amount
+from fencepost.analysis.report import CheckResult, RunResult
 from fencepost.analysis.report.account_text import harm_lines
 from fencepost.analysis.report.failures import cause_of
+from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.analysis.report.figures.measurement import figures_of
 from fencepost.analysis.report.result import Margin
 from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE
 from fencepost.scenario.errors import ScenarioError
@@ -40,6 +43,9 @@ _ENDLESS_PENALTY = 20
 
 _SMALLEST = {"s": 0.001, "": 1}
 """By unit, what is added to a figure and to its limit, because either may be zero."""
+
+_COMPARED_KINDS = ("lost", "skipped", "failed", "unknown", "wait", "duplicates", "repeated", "rebalances")
+"""The figures that an answer reports if it made them worse."""
 
 
 class Case(NamedTuple):
@@ -107,6 +113,8 @@ class TuneTrial:
     firings: tuple[Firing, ...] = ()
     needed_shares: tuple[tuple[Config, float], ...] = ()
     """For each timer that could by itself bring a wait within its limit, the share of its value that may remain."""
+    figures: Mapping[Figure, Amount] = field(default_factory=dict)
+    """The known figures of its topics, groups and applications that a setting can make worse."""
 
     @property
     def wait_share(self) -> float:
@@ -163,9 +171,9 @@ def _at_lower_load(plan: Plan) -> Plan:
 
 def _trial_of(run: RunSpec, plan: Plan, finished: runner.Run) -> TuneTrial:
     result, firings = finished.result, firings_of(plan, finished.trace)
-    checks = tuple(map(_checked, result.checks))
+    checks, figures = tuple(map(_checked, result.checks)), _compared_figures(result)
     if not result.accounts:
-        return TuneTrial(run, checks, firings=firings)
+        return TuneTrial(run, checks, firings=firings, figures=figures)
     suspects, first = Suspects.of(plan, result.accounts), result.accounts[0]
     configs = tuple(dict.fromkeys(config for account in result.accounts for config in account.configs))
     account, cause = tuple(harm_lines(result.accounts)), cause_of(first) if first.harm else ""
@@ -173,8 +181,14 @@ def _trial_of(run: RunSpec, plan: Plan, finished: runner.Run) -> TuneTrial:
     exceeded = _wait_margins(check for check in checks if check.waited_too_long)
     shares = tuple(share for each in result.accounts for share in _needed_shares(each, exceeded))
     return TuneTrial(
-        run, checks, suspects.configs, configs, suspects.links, account, cause, target_roles, firings, shares
+        run, checks, suspects.configs, configs, suspects.links, account, cause, target_roles, firings, shares, figures
     )
+
+
+def _compared_figures(result: RunResult) -> dict[Figure, Amount]:
+    figures = figures_of(result).for_table()
+    known = (figure for figure, value in figures.values.items() if value is not None)
+    return {figure: figures.measured(figure) for figure in known if figure.subject and figure.kind in _COMPARED_KINDS}
 
 
 def _wait_margins(checks: Iterable[Checked]) -> list[Margin]:
