@@ -164,6 +164,13 @@ def test_limit_beyond_the_reach_of_a_setting_is_no_conflict():
     assert (finding.kind, finding.unmoved) == ("unmoved", [CheckName("zone", "reads")])
 
 
+@pytest.mark.parametrize(("gain_ms", "best"), [(600, {}), (3000, {"broker": 1000})])
+def test_search_without_an_answer_keeps_only_a_change_that_gains_much(gain_ms, best):
+    model = Model([BROKER], zone=lambda broker, **_: [under("writes", 11000 - gain_ms * (broker == 1000), 7000)])
+    finding = model.solve()
+    assert (finding.kind, values(finding)) == ("unmoved", best)
+
+
 def test_unmoved_check_is_named_instead_of_a_conflict_beside_it():
     finding = Model(zone=zone, pause=pause(20000), disk=lambda **_: [Checked("durable", passes=False)]).solve()
     assert (finding.kind, finding.unmoved) == ("unmoved", [CheckName("disk", "durable")])

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from math import isclose
+from math import isclose, log
 from operator import attrgetter
 from typing import Literal, NamedTuple, Protocol
 
@@ -32,6 +32,8 @@ BRIEF_SEEDS = 3
 
 _CANDIDATES_MAX = 12
 _SCREENING_TOLERANCE = 0.25
+_MINOR_GAIN = log(1.1)
+"""The difference in penalty between two figures that are a tenth apart."""
 
 
 class Problem(Advisor, Protocol):
@@ -242,7 +244,19 @@ class _Search:
                 self._report("measuring the conflict", configuration)
                 before = configuration.get(trade.move.setting)
                 return self._conflict(trade, Side(wanted, trade.move.value), Side(broken, before))
-        return Finding("unmoved", configuration, self._cases, unmoved=repaired.unmoved or list(failing))
+        best = self._without_minor_changes(configuration)
+        return Finding("unmoved", best, self._cases, unmoved=repaired.unmoved or list(failing))
+
+    def _without_minor_changes(self, configuration: Configuration) -> Configuration:
+        """Drop each change that makes no check hold and gains little. It may be extreme, and readers may copy it."""
+        best = self._probe.penalties(configuration, self._cases)
+        for setting in list(configuration):
+            without = changed(configuration, setting, None)
+            penalties = self._probe.penalties(without, self._cases)
+            fails_same_checks = penalties.keys() == best.keys()
+            if fails_same_checks and all(penalties[name] - best[name] < _MINOR_GAIN for name in best):
+                configuration = without
+        return configuration
 
     def _risky_fix(self, best: Configuration) -> RiskyFix | None:
         """Return what the moves that are never recommended would add to the best configuration."""
