@@ -29,17 +29,25 @@ class SideEffect:
 
 def side_effects(settings: Assignments, trials: Trials, failure_kinds: Mapping[str | None, str]) -> list[SideEffect]:
     """Return the worst harm first. Only the cases that ran at the full load with and without the settings count."""
-    pairs: defaultdict[str | None, list[_Pair]] = defaultdict(list)
-    for run, after in trials.items():
-        before = trials.get(RunSpec((), run.case))
-        if run.assignments == settings and before is not None and not run.case.is_screened:
-            pairs[failure_kinds.get(run.case.variant, run.case.variant)].append((before, after))
+    pairs = _pairs_by_kind(settings, trials, failure_kinds)
     rises: defaultdict[Figure, list[SideEffect]] = defaultdict(list)
     for variant in sorted(pairs, key=lambda variant: variant or ""):
         for figure, before, after in _worst_values(pairs[variant]):
             if _is_worse(figure, before, after):
                 rises[figure].append(SideEffect(figure, variant, before, after))
     return [max(rises[figure], key=lambda rise: rise.after.value - rise.before.value) for figure in in_order(rises)]
+
+
+def _pairs_by_kind(
+    settings: Assignments, trials: Trials, failure_kinds: Mapping[str | None, str]
+) -> dict[str | None, list[_Pair]]:
+    """A variant that is no standard failure is a kind of its own."""
+    pairs: defaultdict[str | None, list[_Pair]] = defaultdict(list)
+    for run, after in trials.items():
+        before = trials.get(RunSpec((), run.case))
+        if run.assignments == settings and before is not None and not run.case.is_screened:
+            pairs[failure_kinds.get(run.case.variant, run.case.variant)].append((before, after))
+    return pairs
 
 
 def _worst_values(pairs: Sequence[_Pair]) -> Iterator[tuple[Figure, Amount, Amount]]:
