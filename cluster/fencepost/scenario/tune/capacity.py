@@ -18,7 +18,7 @@ def checks_needing_instances(trials: Trials) -> list[str]:
     """
     without_instances = [trial for run, trial in trials.items() if not _changes_instances(run.assignments)]
     needing: set[str] = set()
-    for case in {trial.run.case for trial in without_instances if trial.run.assignments}:
+    for case in dict.fromkeys(trial.run.case for trial in without_instances if trial.run.assignments):
         in_case = [trial for trial in without_instances if trial.run.case == case]
         failing_as_written = {check.id for trial in in_case if not trial.run.assignments for check in trial.failures}
         passing_once = {check.id for trial in in_case for check in trial.checks if check.passes}

@@ -52,7 +52,7 @@ def _pairs_by_kind(
 
 def _worst_values(pairs: Sequence[_Pair]) -> Iterator[tuple[Figure, Amount, Amount]]:
     """Yield each figure's worst value without and with the settings, among the pairs in which both are known."""
-    for figure in {figure for _, after in pairs for figure in after.figures}:
+    for figure in dict.fromkeys(figure for _, after in pairs for figure in after.figures):
         known = [pair for pair in pairs if all(figure in trial.figures for trial in pair)]
         if known:
             before = Amount.greatest([trial.figures[figure] for trial, _ in known])
