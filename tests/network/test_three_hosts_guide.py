@@ -1,4 +1,4 @@
-"""Follows "Three hosts" of docs/containers.md in namespaces whose clocks differ. Then the watcher and network fail."""
+"""Follows docs/hosts.md in namespaces whose clocks differ. Then the watcher and network fail."""
 
 from __future__ import annotations
 
@@ -9,13 +9,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from tests.doubles.manual import section
+from tests.doubles.manual import blocks, section
 from tests.doubles.namespace_hosts import Hosts
 from tests.doubles.waiting import eventually
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
-GUIDE = section("containers.md", "Three hosts")
 NAMES = ["lab1", "lab2", "lab3", "laptop"]
 SCP = 'scp() { cp "$1" "$2" "$3" "../${4%:}"; }'
 SCENARIO = """
@@ -41,8 +40,7 @@ class Reader:
 
     def follow(self, heading: str) -> str:
         """Run the commands of one section of the guide, and return their output."""
-        text = GUIDE.partition(f"### {heading}\n")[2].partition("\n### ")[0]
-        commands = re.findall(r"^(\w+)\$ (.*)", text, re.MULTILINE)
+        commands = re.findall(r"^(\w+)\$ (.*)", section("hosts.md", heading), re.MULTILINE)
         assert commands
         output = ""
         for host, command in commands:
@@ -75,7 +73,7 @@ class Reader:
 def test_secured_cluster_is_watched_and_broken_from_another_host(tmp_path: Path) -> None:
     with Hosts(tmp_path, NAMES) as hosts:
         reader = Reader(hosts)
-        (tmp_path / "lab1" / "lab.env").write_text(GUIDE.partition("```sh\n")[2].partition("```")[0])
+        (tmp_path / "lab1" / "lab.env").write_text(blocks("hosts.md", "sh")[0])
         reader.follow("Start the nodes")
         eventually(lambda: all(reader.listens(host, 9092) for host in reader.nodes), timeout_s=120, pause_s=1)
         assert "unauthenticated" not in (tmp_path / "lab1.log").read_text()

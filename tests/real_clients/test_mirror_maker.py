@@ -10,12 +10,13 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
-from tests.cli.command_line import ROOT, Shell
+from tests.cli.command_line import Shell
+from tests.doubles.manual import section
 from tests.real_clients.java_tools import java_command
 
 pytestmark = [pytest.mark.live, pytest.mark.java, pytest.mark.thorough]
 
-RECIPE = (ROOT / "docs/operations.md").read_text().split("## Failing over to a second site")[1].split("\n## ")[0]
+RECIPE = section("operations.md", "Failing over to a second site")
 
 
 def blocks(text, language):

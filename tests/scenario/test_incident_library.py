@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 import pytest
-from tests.doubles.manual import section
+from tests.doubles.manual import DOCS
 
 from fencepost.scenario import make_all_plans, read_document
 from fencepost.scenario.library import known_scenarios
@@ -25,6 +25,6 @@ def test_incident_has_source_metric_and_fix_for_every_symptom(name: str) -> None
 
 
 def test_the_manual_lists_every_incident() -> None:
-    page = section("operations.md", "Incidents")
+    page = (DOCS / "incidents.md").read_text()
     assert set(re.findall(r"^\| `([a-z-]+)` \|", page, flags=re.MULTILINE)) == set(INCIDENTS)
     assert len(INCIDENTS) >= 15

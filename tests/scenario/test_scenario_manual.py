@@ -39,9 +39,7 @@ def test_claims_of_example_lesson_hold() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.extended_except(r"\[(?!replace-a-disk|slow-restart)")
-@pytest.mark.parametrize(
-    "text", blocks("operations.md", "yaml", "Planned work"), ids=lambda text: read_document(text)["name"]
-)
+@pytest.mark.parametrize("text", blocks("operations.md", "yaml"), ids=lambda text: read_document(text)["name"])
 def test_example_of_planned_work_goes_as_expected(text: str) -> None:
     assert run_in_simulation(make_plan(read_document(text)), 1, "").result.verdict == "as-expected"
 

@@ -21,8 +21,7 @@ VARIABLES = {
     "FENCEPOST_READY_FILE": "The file that `fencepost container` creates when the cluster is ready",
     "FENCEPOST_URL": "Printed by `up --http`: the address of the HTTP API",
     "FENCEPOST_RELAY_IMAGE": (
-        "The image that forwards connections to the brokers in a "
-        "[Compose test](../testing-a-service.md#a-compose-project)"
+        "The image that forwards connections to the brokers in a [Compose test](../testing-compose.md)"
     ),
     "SCHEMA_REGISTRY_URL": "Printed by `up --schema-registry`: the address of the registry",
     "KAFKA_HOME": "An unpacked Apache Kafka, for `--on kafka`",

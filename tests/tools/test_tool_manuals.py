@@ -17,10 +17,10 @@ pytestmark = pytest.mark.live
 AS_UP = {"fencepost.safeguards.enable": True}
 
 
-def run_session(page, cluster, directory, heading=None):
+def run_session(page, cluster, directory):
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     environment = {**os.environ, "PATH": path, "BOOTSTRAP_SERVERS": cluster.bootstrap}
-    for step in re.split(r"(?m)^\$ ", blocks(page, "console", heading)[0])[1:]:
+    for step in re.split(r"(?m)^\$ ", blocks(page, "console")[0])[1:]:
         command, _, expected = step.partition("\n")
         output = subprocess.check_output(command, shell=True, cwd=directory, env=environment, text=True)
         assert " ".join(output.split()).startswith(" ".join(expected.split()))
@@ -38,5 +38,5 @@ def test_authentication_examples_run():
     with Cluster(brokers=1, controllers=1, security="both", config=AS_UP | mutual_tls) as cluster:
         folder = last_data_directory(cluster.name) / "security"
         run_session("security.md", cluster, folder)
-        (folder / "smoke.yaml").write_text(blocks("import.md", "yaml")[0])
-        run_session("import.md", cluster, folder, "Run a scenario on it")
+        (folder / "smoke.yaml").write_text(blocks("existing-cluster.md", "yaml")[0])
+        run_session("existing-cluster.md", cluster, folder)

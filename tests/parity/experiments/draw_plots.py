@@ -1,4 +1,4 @@
-"""Runs the bundled experiments, and draws the plots of docs/tutorial.md beside their references.
+"""Runs the bundled experiments, and draws the plots of docs/three-experiments.md beside their references.
 
     python -m tests.parity.experiments.draw_plots
 

@@ -79,7 +79,7 @@ def test_the_reference_lists_every_metric() -> None:
 
 @pytest.mark.thorough
 def test_example_scenario_holds_and_its_csv_shows_the_fault(tmp_path: Path) -> None:
-    (tmp_path / "slow-follower.yaml").write_text(blocks("operations.md", "yaml", "Metrics")[0])
+    (tmp_path / "slow-follower.yaml").write_text(blocks("metrics.md", "yaml")[0])
     assert run_in_process("run", "slow-follower.yaml", directory=tmp_path).returncode == 0
     (table,) = tmp_path.glob("runs/*/*/metrics.csv")
     rows = {int(float(row["seconds"])): row for row in csv.DictReader(table.read_text().splitlines())}
@@ -138,10 +138,10 @@ def test_an_alert_fires_and_clears_in_prometheus(tmp_path: Path) -> None:
         return [one["value"][1] for one in series] == ["0"] * 3 and not get("alerts")["alerts"]
 
     with ExitStack() as stack:
-        up = blocks("operations.md", "sh", "Metrics")[0].splitlines()[0].replace("9404", "0").split()[1:]
+        up = blocks("metrics.md", "sh")[0].splitlines()[0].replace("9404", "0").split()[1:]
         address = urlsplit(json.loads(fencepost(*up, "--port", "0", "--json"))["http"]["url"]).netloc
         stack.callback(fencepost, "down", "--purge")
-        for text in blocks("operations.md", "yaml", "Metrics")[1:]:
+        for text in blocks("metrics.md", "yaml")[1:]:
             (tmp_path / text.split()[1]).write_text(text.replace("127.0.0.1:9404", address))
         log = tmp_path / "prometheus.log"
         options = ["--config.file=prometheus.yml", "--web.listen-address=127.0.0.1:0", "--storage.tsdb.path=tsdb"]

@@ -385,7 +385,7 @@ def test_gateway_on_another_engines_bridge_is_not_local(monkeypatch, interface, 
 
 
 def test_reference_lists_every_removed_key():
-    page = (Path(__file__).parents[3] / "docs/reference/service-tests.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/reference/compose.md").read_text()
     assert REMOVED_KEYS - set(re.findall(r"`(\w+)`", page)) == set()
 
 

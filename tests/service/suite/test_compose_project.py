@@ -14,7 +14,7 @@ from fencepost.service.suite.schedules import EXAMPLE
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough, pytest.mark.timeout(900)]
 
-GUIDE = (Path(__file__).parents[3] / "docs/testing-a-service.md").read_text()
+GUIDE = (Path(__file__).parents[3] / "docs/testing-compose.md").read_text()
 PYTHON, POSTGRES = f"python:3.{sys.version_info.minor}-slim", "postgres:15"
 COMPOSE = f"""
 x-shop: &shop

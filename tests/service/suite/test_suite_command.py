@@ -11,12 +11,13 @@ from pathlib import Path
 
 import pytest
 from tests.cli.in_process import run_in_process
+from tests.doubles.manual import blocks, session
 from tests.service.suite.recorded_runs import AVRO, JOIN, PROTOBUF, SERVICES, SUM, SUM_CONTRACT
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough, pytest.mark.timeout(900)]
 
 GUIDE = (Path(__file__).parents[3] / "docs/testing-a-service.md").read_text()
-COPY, EXAMPLE, FIXED, _, SQLITE, RUN = re.findall(r"^\$ (.*)", GUIDE, re.MULTILINE)
+COPY, EXAMPLE, FIXED, _, SQLITE = re.findall(r"^\$ (.*)", GUIDE, re.MULTILINE)
 TOPICS = "--input orders --output invoices"
 
 
@@ -73,10 +74,11 @@ def test_the_sqlite_example_is_exactly_once(shell):
 
 
 @pytest.mark.extended
-def test_the_guide_scenario_runs(shell, tmp_path):
+def test_the_documented_scenario_with_a_program_runs(shell, tmp_path):
     shell(COPY)
-    (tmp_path / "billing-failover.yaml").write_text(re.search(r"```yaml\n(lab: .*?)```", GUIDE, re.DOTALL)[1])
-    checks = json.loads(shell(f"{RUN} --json").stdout)["checks"]
+    (tmp_path / "billing-failover.yaml").write_text(blocks("reference/programs.md", "yaml")[0])
+    ((command, _),) = session(blocks("reference/programs.md", "console")[0])
+    checks = json.loads(shell(f"{command} --json").stdout)["checks"]
     assert [check["outcome"] for check in checks if check["id"] == "billing"] == ["holds"]
 
 

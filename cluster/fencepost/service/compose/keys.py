@@ -1,4 +1,4 @@
-"""What happens to each key of a Compose service. docs/reference/service-tests.md lists the changes, whose reasons are:
+"""What happens to each key of a Compose service. docs/reference/compose.md lists the changes, whose reasons are:
 
 - The verdict must be about the current code, and a registry may have old code. The user's own tags must not change.
 - A container's name or port may be in use, and runs must neither change the user's files nor affect each other.
