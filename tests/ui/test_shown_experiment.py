@@ -112,6 +112,13 @@ def test_counts_keep_the_nodes_spread(edits: list[tuple[str, str]], racks: str, 
     assert plan.cluster.brokers[1].disk_bytes == 10**9
 
 
+@pytest.mark.parametrize("counts", ["2,4", "2..4"])
+def test_counts_in_a_link_show_the_zones_that_they_run_in(counts: str) -> None:
+    form = form_after(f"{IN_ZONES}&vary=brokers%3D{counts}")
+    assert settings(form)["cluster/zones"]["values"] == ["2"]
+    assert [{broker.rack for broker in plan.cluster.brokers} for plan in plans_of(form["query"])] == [{"a", "b"}] * 2
+
+
 def test_compared_counts_label_their_rows() -> None:
     form = form_after(IN_ZONES, typed("cluster/brokers", "2, 4"))
     assert [each.values for each in open_draft(parse_source(form["query"])).study().combinations] == [("2",), ("4",)]

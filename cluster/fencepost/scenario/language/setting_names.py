@@ -12,6 +12,7 @@ from fencepost.scenario.language.client_files.precedence import without_replaced
 from fencepost.scenario.language.document import Document, with_override
 from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.scenario import Scenario, check_schema
+from fencepost.scenario.language.node_counts import with_racks_kept
 
 _SECTIONS = ("cluster", "clients", "steps", "expect")
 _TOP_LEVEL_KEYS = tuple(field.alias or name.replace("_", "-") for name, field in Scenario.model_fields.items())
@@ -30,7 +31,7 @@ def with_settings(document: Document, assignments: Sequence[str]) -> tuple[Docum
         if not equals or not name.strip("/"):
             with_override(document, assignment)  # raises an error that explains the syntax
         for path in full_paths(name, document):
-            document = with_override(document, f"{path}={value}")
+            document = with_racks_kept(document, with_override(document, f"{path}={value}"))
             paths.append(path)
         document = without_replaced(document)
     return document, tuple(paths)

@@ -20,7 +20,7 @@ from fencepost.ui.experiment.checks import check_limits, with_limit
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.faults import free_id, new_step
 from fencepost.ui.experiment.form import items_of, setting_groups, valid_plan, written_values
-from fencepost.ui.experiment.nodes import NODE_PATHS, ZONES, NodeLayout
+from fencepost.ui.experiment.nodes import NODE_PATHS, ZONES, NodeLayout, without_racks
 from fencepost.ui.experiment.scenario_text import one_value, rewritten, split_values
 from fencepost.ui.experiment.services import service_changes
 from fencepost.ui.runs.sources import parse_source, seed_count
@@ -155,6 +155,8 @@ def _with_values(draft: ExperimentDraft, path: str, values: Sequence[str]) -> Ex
     name = next((name for name in variations if path in draft.paths_of(name)), "")
     paths = draft.paths_of(name) if name else [path]
     draft = draft.changed(changes=tuple(change for change in _whole_changes(draft) if _path(change) not in paths))
+    if path in NODE_PATHS:  # their values are counts only if the form shows no racks
+        values = [without_racks(draft, path, value) for value in values]
     if len(values) > 1 or is_range(values[0]):
         name = name or _short_name(draft, path)
         return _with_variations(draft, list((variations | {name: Variation(name, tuple(values))}).values()))

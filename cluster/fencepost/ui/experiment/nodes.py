@@ -1,8 +1,7 @@
-"""The brokers, controllers and zones as counts. A scenario lists its nodes to give them racks, and a count has none."""
+"""The brokers, controllers and zones of the form, as counts."""
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import count, cycle, islice
@@ -14,6 +13,8 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario import Document, ScenarioError
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.keys.cluster import ClusterSection
+from fencepost.scenario.language.node_counts import Nodes, in_racks, is_listed, node_name, racks_of, resized
+from fencepost.scenario.language.setting_values import stated_value
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.scenario_text import one_value
 
@@ -22,8 +23,6 @@ ZONES = "cluster/zones"
 """A field of the form, and no key of a scenario."""
 
 _DIGITS_MAX = 3
-
-Nodes = list[Document]
 
 
 class NodeLayout:
@@ -35,12 +34,12 @@ class NodeLayout:
         self.values: dict[str, list[Any]] = {path: [self._cluster.get(_key(path))] for path in NODE_PATHS}
         for variation in draft.variations:
             for path in filter(NODE_PATHS.__contains__, draft.paths_of(variation.name)):
-                self.values[path] = list(map(read_value, variation.values))
+                self.values[path] = [in_racks(self._cluster, _key(path), read_value(each)) for each in variation.values]
 
     @property
     def zones(self) -> list[str]:
         """The racks that have a node."""
-        return _racks([*self._listed(BROKERS), *self._listed(CONTROLLERS)])
+        return racks_of([*self._listed(BROKERS), *self._listed(CONTROLLERS)])
 
     def rack_warnings(self, written: Document) -> dict[str, str]:
         """Return a warning for each client's rack that has no node, by path. `written` has the values by path."""
@@ -57,7 +56,7 @@ class NodeLayout:
         """Return a list of nodes as its length, unless that count stands for other nodes."""
         nodes = read_value(text)
         with suppress(LabError):
-            if _is_listed(nodes) and self._resized(path, len(nodes)) == nodes:
+            if is_listed(nodes) and self._resized(path, len(nodes)) == nodes:
                 return str(len(nodes))
         return text
 
@@ -66,7 +65,7 @@ class NodeLayout:
         if not self._listed(path):
             return text
         with suppress(ScenarioError):
-            if _is_listed(value := read_value(text)):
+            if is_listed(value := read_value(text)):
                 return text
             text = str(_default_count(path)) if value is None else text
         if not (total := _count(text)):
@@ -85,24 +84,20 @@ class NodeLayout:
         return zones, {path: [one_value(_spread(path, nodes, zones)) for nodes in lists[path]] for path in paths}
 
     def _listed(self, path: str) -> Nodes:
-        return max(filter(_is_listed, self.values[path]), key=len, default=[])
+        stated: Any = self._cluster.get(_key(path))  # a range of counts keeps its racks
+        return max(filter(is_listed, self.values[path]), key=len, default=stated if racks_of(stated) else [])
 
     def _resized(self, path: str, total: int) -> Nodes:
-        """A node leaves the fullest zone, and joins the emptiest."""
-        nodes = list(self._listed(path))
-        racks = _racks(nodes)
+        racks = racks_of(self._listed(BROKERS))
         if path == BROKERS:
             _require_filled(total, len(racks))
-        elif racks:
-            racks = self.zones
-        names = (name for number in count(1) if (name := _name(path, number)) not in [node["id"] for node in nodes])
-        while len(nodes) != total:
-            sizes = Counter(map(_rack, nodes))
-            if len(nodes) > total:
-                nodes.remove(max(reversed(nodes), key=lambda node: sizes[_rack(node)]))
-            else:
-                nodes.append({"id": next(names)} | ({"rack": min(racks, key=sizes.__getitem__)} if racks else {}))
-        return nodes
+        return resized(_key(path), self._listed(path), total, racks)
+
+
+def without_racks(draft: ExperimentDraft, path: str, text: str) -> str:
+    """Return a count as a list of nodes without racks, if as an option it would keep the racks of a draft."""
+    has_racks = racks_of(stated_value(draft.document, path.split("/")))
+    return one_value(_as_list(path, text)) if has_racks and _count(text) else text
 
 
 def _require_filled(brokers: int, zones: int) -> None:
@@ -118,27 +113,15 @@ def _spread(path: str, nodes: Nodes, zones: Sequence[str]) -> Nodes | int:
 
 
 def _as_list(path: str, value: Any) -> Nodes:
-    if _is_listed(value):
+    if is_listed(value):
         return list(value)
     if not (total := _default_count(path) if value is None else _count(str(value))):
         raise LabError(f"{value} is not a number of {_key(path)}.", "Correct that first.", USAGE)
-    return [{"id": _name(path, number)} for number in range(1, total + 1)]
-
-
-def _is_listed(value: Any) -> bool:
-    return isinstance(value, list) and bool(value) and all(isinstance(node, dict) and "id" in node for node in value)
+    return [{"id": node_name(_key(path), number)} for number in range(1, total + 1)]
 
 
 def _count(text: str) -> int | None:
     return int(text) if text.isascii() and text.isdecimal() and len(text) <= _DIGITS_MAX else None
-
-
-def _rack(node: Document) -> str:
-    return str(node.get("rack", ""))
-
-
-def _racks(nodes: Nodes) -> list[str]:
-    return list(dict.fromkeys(filter(None, map(_rack, nodes))))
 
 
 def _zone_names() -> Iterator[str]:
@@ -148,10 +131,6 @@ def _zone_names() -> Iterator[str]:
 
 def _key(path: str) -> str:
     return path.rpartition("/")[2]
-
-
-def _name(path: str, number: int) -> str:
-    return f"{_key(path)[0]}{number}"
 
 
 def _default_count(path: str) -> int:
