@@ -11,8 +11,9 @@ pytestmark = [
 
 
 @pytest.fixture
-def open_lesson(page, url):
+def open_lesson(page, url, home):
     """A function that opens a lesson at one of its moments, which are numbered from 1."""
+    (home / "learned.json").unlink(missing_ok=True)  # an earlier test may have made the prediction
     page.set_viewport_size({"width": 1366, "height": 768})
     page.emulate_media(reduced_motion="reduce")
 
