@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import yaml
 from playwright.sync_api import expect
+from tests.doubles.waiting import eventually
 from tests.ui.exported_site import CHROMIUM
 from tests.ui.live_cluster import FENCEPOST, fencepost, running_cluster
 from tests.ui.run_page import click
@@ -90,6 +91,14 @@ def test_sample_clients_use_a_topic_without_a_schema(page, ui_url, folder):
     assert {row["topic"] for row in list_samples("default")} == {"sample-orders"}
     page.wait_for_function("() => session.focus() === 'sample-orders'")
     fencepost("sample", "stop")
+
+
+def test_sample_clients_leave_a_topic_that_gets_a_schema(ui_url):
+    start_samples("default", topic="late")
+    registry = json.loads(fencepost("ps", "--json"))["schema_registry"]
+    SchemaRegistry(registry).register("late-value", "PROTOBUF", SchemaTree(_SHOP))
+    eventually(lambda: {row["topic"] for row in list_samples("default")} == {"sample-orders"})
+    stop_samples("default")
 
 
 @pytest.mark.parametrize(

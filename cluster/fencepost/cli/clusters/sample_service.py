@@ -7,6 +7,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from fencepost.base.ids import is_internal_topic
+from fencepost.cli.show import say
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import name_flag
 from fencepost.lab.supervisor.samples import PLAIN_TOPIC, sample_topic
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
     from fencepost.scenario.sample_clients import SampleClients
 
 _CREATE_TIMEOUT_S = 10
+_SCHEMA_CHECK_INTERVAL_S = 0.5
 
 
 class SampleService:
@@ -25,6 +27,7 @@ class SampleService:
         self._supervisor = supervisor
         self._clients: SampleClients | None = None
         self._lock = asyncio.Lock()
+        self._schema_watch: asyncio.Task[None] | None = None
         supervisor.commands |= {
             "sample-start": self.start,
             "sample-change": self._change,
@@ -43,12 +46,37 @@ class SampleService:
             settings = self._clients.settings.changed(request)
             if request.get("topic") is None and await self._subject_of(settings.topic):
                 settings = settings.changed({"topic": PLAIN_TOPIC})
-            if subject := await self._subject_of(settings.topic):
-                cause = f"The sample producer writes plain JSON, but {settings.topic} has the schema {subject}."
-                raise LabError(cause, "Choose a topic without a schema.", USAGE)
-            await self._create_if_missing(settings.topic)
+            await self._prepare(settings.topic)
             await self._clients.start(settings)
+            if self._schema_watch is None:
+                self._schema_watch = asyncio.create_task(self._avoid_schemas(self._clients))
+                self._supervisor.companions.callback(self._schema_watch.cancel)  # before the registry stops
             return self._recorded(self._clients.rows())
+
+    async def _prepare(self, topic: str) -> None:
+        if subject := await self._subject_of(topic):
+            cause = f"The sample producer writes plain JSON, but {topic} has the schema {subject}."
+            raise LabError(cause, "Choose a topic without a schema.", USAGE)
+        await self._create_if_missing(topic)
+
+    async def _avoid_schemas(self, clients: SampleClients) -> None:
+        """Move the clients when an application registers a schema for their topic. Stop them if that fails."""
+        while True:
+            await asyncio.sleep(_SCHEMA_CHECK_INTERVAL_S)
+            async with self._lock:
+                topic = clients.settings.topic
+                try:
+                    if not clients.rows() or not await self._subject_of(topic):
+                        continue
+                    await clients.stop()
+                    self._recorded([])
+                    say(f"The sample clients have left {topic}, because it now has a schema.")
+                    await self._prepare(PLAIN_TOPIC)
+                    await clients.start(clients.settings.changed({"topic": PLAIN_TOPIC}))
+                    self._recorded(clients.rows())
+                    say(f"They continue on {PLAIN_TOPIC}.")
+                except LabError as error:
+                    say(str(error))
 
     async def _subject_of(self, topic: str) -> str | None:
         """Return the subject of a topic's values or keys in the cluster's schema registry, if it has one."""
