@@ -16,14 +16,38 @@ DEFINED_WHERE_USED = {
 }  # fmt: skip
 """Terms that only `fencepost learn` and the web UI list. Do not add a term of Fencepost's that results print."""
 
+DEFINED_IN_SECTION = {
+    "results.md#outcomes": [
+        "Aborted",
+        "Accepted, released, archived, locked, redelivered",
+        "Delivered, processed, repeated",
+        "Skipped",
+        "Stored, blocked, removed, rejected, dropped",
+    ],
+    "results.md": ["Inconclusive", "Lower bound", "Outage", "Remark", "Verdict", "Wait, delay"],
+    "figures.md": ["Failed send", "Figure", "Stall"],
+    "runs.md#the-end-of-a-run": ["Overtime", "Probe", "Read-back"],
+    "../faults.md": ["Hit", "Link", "Operator step", "Step"],
+    "scenarios.md": ["Condition", "Copier", "Scope"],
+    "experiments.md#sweeps": ["Sweep", "Threshold", "Window"],
+    "why-and-tune.md#why": ["Harm", "Screened"],
+    "../testing-a-service.md": ["Baseline", "Sink"],
+    "service-tests.md": ["Dependency", "Held record", "Recovery"],
+    "python.md": ["Goal", "Mark"],
+}
+"""Terms for which the manual's glossary only links to the section that defines them."""
+
 
 def tables():
     """The manual omits errors and configs, which Kafka's own documentation lists."""
+    omitted = DEFINED_WHERE_USED.union(*DEFINED_IN_SECTION.values())
     lines = []
     for title in ("Kafka", "Fencepost"):
         terms = sorted(glossary()[title], key=lambda term: plain(term.name).lower())
         lines += ["", f"## {title}", ""]
-        lines += [f"- **{term.name}:** {term.text}" for term in terms if plain(term.name) not in DEFINED_WHERE_USED]
+        lines += [f"- **{term.name}:** {term.text}" for term in terms if plain(term.name) not in omitted]
+    lines += ["", "## Defined on other pages", ""]
+    lines += [f"- [{', '.join(names).capitalize()}]({section})" for section, names in DEFINED_IN_SECTION.items()]
     return "\n".join(lines[1:])
 
 

@@ -553,7 +553,7 @@ Fencepost:
   Contract:
     text: A statement of which outcomes are correct. The check `contract` derives it from the configuration, and `fencepost test` is given one for a service's outputs.
   Copier:
-    text: A built-in client that copies one topic to another in transactions, as an exactly-once application does.
+    text: A built-in client that reads one topic and writes a copy of each record to another, with or without transactions.
   Delivered, processed, repeated:
     text: >-
       A record is *delivered*, or *received*, once a group has fetched it. It is *processed* once the application
