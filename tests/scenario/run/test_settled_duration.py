@@ -73,6 +73,26 @@ def test_backlog_that_shrinks_slowly_after_a_stall_has_a_bound():
 
 
 @pytest.mark.thorough
+def test_backlog_that_grows_until_a_count_ends_has_a_bound():
+    result = result_of(clients={"shop": {"count": 200}, "worker": {"instances": None, "work": "1s"}})
+    assert result.verdict == "as-expected" and result.acked == 200
+
+
+@pytest.mark.thorough
+@pytest.mark.extended_except("750ms")
+@pytest.mark.parametrize(("work", "is_endless"), [("750ms", False), ("1100ms", True)])
+def test_backlog_behind_a_copier_is_evaluated_once_that_copier_has_caught_up(work, is_endless):
+    copier = {"consume": "orders", "to": "copies", "group": "copy", "committed": "end", "commit": "after"}
+    clients = {"shop": {"rate": "1/s"}, "job": copier | {"work": "500ms"}}
+    check = result_of(
+        steps=[{"at": "2s", "kill": "job", "for": "90s"}],
+        cluster={"topics": {"copies": {}}},
+        clients=clients | {"worker": {"consume": "copies", "instances": None, "work": work}},
+    ).checks[0]
+    assert (check.outcome, check.margin.is_endless) == ("violated" if is_endless else "holds", is_endless)
+
+
+@pytest.mark.thorough
 def test_client_without_progress_fails_any_limit_after_its_timeouts():
     result = result_of(
         steps=[{"at": "2s", "isolate": "shop"}],

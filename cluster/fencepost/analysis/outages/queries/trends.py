@@ -18,6 +18,7 @@ Trend = Literal["unknown", "steady", "growing", "stuck"]
 
 WINDOW_US = 20 * US_PER_SECOND
 _WINDOWS = 3
+TREND_US = _WINDOWS * WINDOW_US
 _SAME_AGE_US = 100_000
 _SAME_COUNT = 2
 _RECENT_US = 3 * US_PER_SECOND
@@ -83,7 +84,7 @@ def may_be_saturated(reader: Reader, member: str, work_us: int, now_us: int) -> 
 
 def is_saturated(reader: Reader, member: str, work_us: int, now_us: int) -> bool:
     """Whether a member did little but work during the windows of a trend, so that no stall explains that trend."""
-    return _is_busy(reader, member, work_us, now_us, span_us=WINDOW_US * _WINDOWS, share=0.9)
+    return _is_busy(reader, member, work_us, now_us, span_us=TREND_US, share=0.9)
 
 
 def _is_busy(reader: Reader, member: str, work_us: int, now_us: int, *, span_us: int, share: float) -> bool:

@@ -9,6 +9,7 @@ Once the steps are over, the load goes on until all of this has held for a few s
 
 What the first two wait for may never happen, as without a quorum, so each gives up when its timeouts have passed. A
 backlog has no bound if it still grows after its timeouts. No timeout can help a member that is always at work.
+Growth shows nothing while the input is temporary: a producer has a `count`, or a copier is catching up.
 """
 
 from __future__ import annotations
@@ -20,7 +21,14 @@ from dataclasses import replace
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
-from fencepost.analysis.outages.queries.trends import WINDOW_US, BacklogHistory, Sample, is_saturated, may_be_saturated
+from fencepost.analysis.outages.queries.trends import (
+    TREND_US,
+    WINDOW_US,
+    BacklogHistory,
+    Sample,
+    is_saturated,
+    may_be_saturated,
+)
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, waiting_now
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
 from fencepost.analysis.outages.tracking.reader import Reader
@@ -33,6 +41,7 @@ from fencepost.lab.argument_text import as_argument
 from fencepost.lab.selectors import coordinator
 from fencepost.scenario.language.conditions.expressions import Term
 from fencepost.scenario.language.conditions.metric_arguments import parse_quantile
+from fencepost.scenario.language.keys.clients import source_topics
 from fencepost.scenario.language.planning.failure_targets import ROUND_US_MAX, written_partitions
 from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
 from fencepost.scenario.run.checks.evaluation import Evaluation
@@ -69,6 +78,8 @@ class Settling:
         self._histories: dict[_Client, BacklogHistory] = {}
         self._behind_us: dict[_Client, int] = {}
         """When each of those clients was last behind."""
+        self._temporary_input_us: dict[_Client, int] = {}
+        """When each of those clients last had input whose rate was going to fall."""
 
     async def play(self, are_steps_over: Callable[[], bool]) -> None:
         """Wait until the run has settled or has reached its limit, and record the waits that had not ended."""
@@ -253,13 +264,28 @@ class Settling:
     def _awaits_backlogs(self, behind: Sequence[_Client], endless: dict[_Client, UnfinishedWait]) -> bool:
         """Whether a backlog is neither steady nor without a bound. Those without one are added to `endless`."""
         is_open = False
-        for client in (client for client in behind if client not in endless):
-            trend = self._histories[client].trend()
-            if trend in ("growing", "stuck") and (wait := self._without_bound(client, is_stuck=trend == "stuck")):
+        trends = {client: self._histories[client].trend() for client in behind if client not in endless}
+        catching_up = [client for client, trend in trends.items() if trend == "unknown" and isinstance(client, Reader)]
+        for client, trend in trends.items():
+            if self._has_temporary_input(client, catching_up):
+                self._temporary_input_us[client] = self._now_us
+            has_lasting_input = self._now_us >= self._temporary_input_us.get(client, 0) + TREND_US
+            may_be_endless = trend == "stuck" or (trend == "growing" and has_lasting_input)
+            if may_be_endless and (wait := self._without_bound(client, is_stuck=trend == "stuck")):
                 endless[client] = wait
             elif trend != "steady":
                 is_open = True
         return is_open
+
+    def _has_temporary_input(self, client: _Client, catching_up: Sequence[Reader]) -> bool:
+        """Whether some of a client's records come from a producer with a `count`, or a copier that is catching up."""
+        clients = self._plan.clients
+        names = set(client.members) if isinstance(client, Reader) else {client.name}
+        topics = {topic for name in names & clients.keys() for topic in source_topics(clients.values(), clients[name])}
+        sources = {name for name, own in clients.items() if own.writes in topics}
+        sending = {producer.name for producer in self._producers() if producer.unsent.has_more}
+        has_count = any(clients[name].count for name in (sources | names) & sending & clients.keys())
+        return has_count or any(not sources.isdisjoint(own.members) for own in catching_up if own is not client)
 
     def _without_bound(self, client: _Client, *, is_stuck: bool) -> UnfinishedWait | None:
         """Return a wait that grows, unless a timeout may yet end it."""
