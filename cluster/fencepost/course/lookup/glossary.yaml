@@ -545,7 +545,7 @@ Fencepost:
       Records before the offset at which a group started, as with `auto.offset.reset=latest`. They do not count as
       skipped. For a share group, results say *before its first start offset*.
   Case:
-    text: One [standard failure](../limits.md#cases) with one target, such as the crash of a topic's leader.
+    text: One [standard failure](failures.md#cases) with one target, such as the crash of a topic's leader.
   Check:
     text: A condition or invariant that a scenario or test expects to hold.
   Condition:
