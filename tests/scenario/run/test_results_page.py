@@ -29,6 +29,13 @@ def test_example_prints_the_documented_output(tmp_path: Path) -> None:
     assert max(map(len, done.stdout.splitlines())) <= 80
 
 
+@pytest.mark.thorough
+def test_passing_variant_has_the_documented_account(tmp_path: Path) -> None:
+    (tmp_path / "orders.yaml").write_text("".join(blocks("tutorial.md", "yaml")))
+    ((command, shown),) = session(blocks("tutorial.md", "console")[1])
+    assert_shows(shown, run_in_process(*command.split()[1:], directory=tmp_path).stdout)
+
+
 @pytest.mark.extended
 @pytest.mark.live
 def test_sweep_has_the_documented_headline_table_and_plot(tmp_path: Path) -> None:
