@@ -9,7 +9,7 @@ from functools import cache
 from typing import Any
 
 from fencepost.analysis.account.link import Config
-from fencepost.base.config.client_configs import NUMBERS
+from fencepost.base.config.client_configs import NUMBERS, is_timeout
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.keys.client_configs import accepted_configs
@@ -46,11 +46,8 @@ from fencepost.scenario.why.values import own_name, value_at
 _FACTOR = 10
 _TIMER_FLOOR_MS = 1000
 _WAITS = ("wait", "stall", "unwritable", "offline", "inactive", "rebalances", "moved")
-_TOLERANCES = (
-    *("timeout.ms", "max.block.ms", "max.poll.interval.ms"),
-    *("replica.lag.time.max.ms", "lock.duration.ms", "retention.ms"),
-)
-"""Only these timers go beyond their defaults. A longer delay or backoff could help only by letting the fault pass."""
+_BROKER_TOLERANCES = ("replica.lag.time.max.ms", "lock.duration.ms", "retention.ms")
+"""Only these and timeouts go beyond their defaults. A longer delay could help only by letting the fault pass."""
 _FIXED_KEYS = ("acks", "keys", "partition", "partitions")
 _FIXED_ENDINGS = ("replication.factor", "min.insync.replicas", "min.isr")
 """Only the standard remedies change these."""
@@ -330,7 +327,7 @@ def _ends(plan: Plan, path: Path, own: Decimal, usual: Decimal) -> tuple[Decimal
         low = Decimal(1) if key == "max.poll.records" else max(Decimal(1), own // _FACTOR)
         return min(low, own), max(own, Decimal(1)) * _FACTOR
     low = min(own, max(Decimal(1), min(own // _FACTOR, Decimal(_TIMER_FLOOR_MS))))
-    if java_name(key).endswith(_TOLERANCES):
+    if is_timeout(java_name(key)) or key.endswith(_BROKER_TOLERANCES):
         twice_the_run_ms = Decimal(2 * plan.scenario.duration // 1000)
         return min(max(low, Decimal(_TIMER_FLOOR_MS)), own // 2), max(own * 4, twice_the_run_ms)
     return low, own

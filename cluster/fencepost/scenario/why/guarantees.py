@@ -10,6 +10,7 @@ from math import inf
 from typing import NamedTuple
 
 from fencepost.analysis.cluster.setting import ACKS
+from fencepost.base.config.client_configs import tagged
 from fencepost.base.config.configs import SAFEGUARDS, TOPIC_DEFINITIONS, Configs
 from fencepost.base.config.presets import REPLICATION_FACTORS
 from fencepost.scenario.language.keys.clients import Client
@@ -67,7 +68,6 @@ _BROKER_RULES: _Rules = {
     "producer.id.expiration.ms": (_is_lower, Weakening("a late retry can be stored twice", is_given_up=False)),
     SAFEGUARDS: (_gains("false"), Weakening("a damaged or replaced disk can lose records, as in Kafka")),
 }
-_RETRY_LIMITS = ("retries", "delivery.timeout.ms", "max.block.ms")
 
 
 def weakened(before: Plan, after: Plan) -> tuple[Weakening, ...]:
@@ -106,7 +106,7 @@ def _of_producer(before: Client, after: Client) -> Iterator[Weakening]:
     if _retries(before) and not _retries(after):
         yield Weakening("delivery is at most once: any error, such as a leader change, ends a send")
         return
-    for config in _RETRY_LIMITS:
+    for config in tagged("limits-retries"):
         old, new = client_number(before, config), client_number(after, config)
         if old is not None and new is not None and new < old:
             yield Weakening("sends fail after a shorter outage", is_given_up=False)

@@ -1,20 +1,20 @@
 """What `--why` and `tune` know about a setting: its trade-offs, its legal values and its companions.
 
-A client's config is listed under its name in Java. `library_configs` has each library's name, default and range.
+A client's config is described in `base/config/client_table.py`. This module adds the other settings, and applies both.
 
-A `_Tie` relates two settings, such as a session and its heartbeat. If a new value of one breaks the tie, either the
+A `Tie` relates two settings, such as a session and its heartbeat. If a new value of one breaks the tie, either the
 other follows as its *companion*, or the value is not legal.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
 from functools import cache
 from math import ceil, floor, inf
-from typing import Any, Literal, NamedTuple
+from typing import Any, NamedTuple
 
-from fencepost.base.config.client_configs import NUMBERS
+from fencepost.base.config.client_configs import ENTRIES, NUMBERS, TradeOffs
+from fencepost.base.config.client_table import CLIENT_TIES, Tie
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
 from fencepost.scenario.language.keys.clients import Client, split_prefix
@@ -32,22 +32,11 @@ IN_FLIGHT = "max.in.flight.requests.per.connection"
 RETRIES_MAX = 2**31 - 1
 """The default of Java and of librdkafka. The delivery timeout then ends a send."""
 
-
-class TradeOffs(NamedTuple):
-    """The costs of a `lower` and of a `higher` value. For a flag, false is the lower one."""
-
-    lower: str = ""
-    higher: str = ""
-
-
-_MORE_MEMORY = "the client needs more memory"
-_MORE_REQUESTS = "more requests"
-_LATE_NOTICE = "a dead connection is noticed later"
-_SESSION = TradeOffs("a shorter pause removes a member from its group", "a crashed member is replaced later")
-_HEARTBEAT = TradeOffs(_MORE_REQUESTS, "a member notices a rebalance later")
-_BACKOFF = TradeOffs("more attempts during an outage", "a client resumes later after an outage")
+_OF_CLIENTS = {entry.name: entry.trade_offs for entry in ENTRIES if entry.trade_offs}
+_SESSION = _OF_CLIENTS["session.timeout.ms"]
+_HEARTBEAT = _OF_CLIENTS["heartbeat.interval.ms"]
+_RECORD_SIZE = _OF_CLIENTS["max.request.size"]
 _RETENTION = TradeOffs("records are deleted sooner", "more disk space")
-_RECORD_SIZE = TradeOffs("smaller records are rejected", "requests need more memory")
 _FLUSH = TradeOffs("more writes wait for the disk")
 _QUOTA = TradeOffs("the client is throttled sooner", "the client can take bandwidth from others")
 _THROTTLE = TradeOffs("a reassignment takes longer", "the copying takes more bandwidth from clients")
@@ -56,46 +45,17 @@ _SHORTER_TIMER = TradeOffs(
 )
 
 _OF_VALUES = {
-    "max.poll.interval.ms": TradeOffs("slow work removes a member from its group", "a stuck member is replaced later"),
-    "max.poll.records": TradeOffs("more polls and commits", "more work between two polls"),
-    "session.timeout.ms": _SESSION,
+    **_OF_CLIENTS,
     "group.consumer.session.timeout.ms": _SESSION,
     "group.share.session.timeout.ms": _SESSION,
-    "heartbeat.interval.ms": _HEARTBEAT,
     "group.consumer.heartbeat.interval.ms": _HEARTBEAT,
     "group.share.heartbeat.interval.ms": _HEARTBEAT,
     "group.initial.rebalance.delay.ms": TradeOffs("more rebalances as a group starts", "a new group starts later"),
     "group.share.record.lock.duration.ms": TradeOffs(
         "slow work is delivered again", "the records of a crashed member wait for longer"
     ),
-    "auto.commit.interval.ms": TradeOffs("more commits", "a crash repeats more records"),
-    "max.partition.fetch.bytes": TradeOffs(_MORE_REQUESTS, _MORE_MEMORY),
-    "fetch.max.bytes": TradeOffs(_MORE_REQUESTS, _MORE_MEMORY),
-    "fetch.min.bytes": TradeOffs(_MORE_REQUESTS, "a fetch waits for more data"),
-    "fetch.max.wait.ms": TradeOffs(_MORE_REQUESTS, "a fetch waits longer for its minimum size"),
-    "transaction.timeout.ms": TradeOffs(
-        "a longer transaction is aborted", "an abandoned transaction blocks readers for longer"
-    ),
-    "delivery.timeout.ms": TradeOffs(higher="the application learns of a failure later"),
-    "retries": TradeOffs(higher="the application learns of a failure later"),
-    "request.timeout.ms": TradeOffs("a slow broker causes more retries", _LATE_NOTICE),
-    "batch.size": TradeOffs(_MORE_REQUESTS, _MORE_MEMORY),
-    "linger.ms": TradeOffs("smaller batches", "each record can wait that long for its batch"),
-    "buffer.memory": TradeOffs("send() blocks or fails sooner", _MORE_MEMORY),
-    "queue.buffering.max.messages": TradeOffs("sends fail sooner during an outage", _MORE_MEMORY),
-    "api.version.request.timeout.ms": TradeOffs("a slow broker causes more new connections", _LATE_NOTICE),
-    "max.block.ms": TradeOffs(higher="send() can block the application for longer"),
-    IN_FLIGHT: TradeOffs("less throughput on a slow link", _MORE_MEMORY),
-    "max.request.size": _RECORD_SIZE,
     "max.message.bytes": _RECORD_SIZE,
     "message.max.bytes": _RECORD_SIZE,
-    "metadata.max.age.ms": TradeOffs(_MORE_REQUESTS, "new partitions and leaders are found later"),
-    "connections.max.idle.ms": TradeOffs("more new connections", "a dead idle connection is kept for longer"),
-    "retry.backoff.ms": _BACKOFF,
-    "retry.backoff.max.ms": _BACKOFF,
-    "reconnect.backoff.ms": _BACKOFF,
-    "reconnect.backoff.max.ms": _BACKOFF,
-    "enable.idempotence": TradeOffs(higher="it needs acks=all, and at most 5 requests in flight"),
     BROKER_SESSION: TradeOffs(SHORT_SESSION_RISK, "a crashed leader is replaced later"),
     "replica.lag.time.max.ms": TradeOffs(
         "a slow follower leaves the ISR sooner", "a stuck follower blocks writes for longer"
@@ -118,11 +78,7 @@ _OF_VALUES = {
 }
 
 _OF_DEFAULTS = {
-    "group.instance.id": "each restart of a member rebalances the group",
-    "partition.assignment.strategy": "the default is eager, so every member stops reading during a rebalance",
-    "group.protocol": "every member waits for the slowest in a rebalance",
-    "compression.type": "more network traffic and disk space",
-    "acks": "each send waits for all in-sync replicas",
+    **{entry.name: entry.cost_of_default for entry in ENTRIES if entry.cost_of_default},
     "on-revoke": "a rebalance can repeat the current batch",
     "grace": "a stuck shutdown delays a deployment for longer",
     "work": "the application must be that much faster",
@@ -134,93 +90,65 @@ _OF_DEFAULTS = {
 _HEARTBEATS_PER_SESSION = 4
 
 
-@dataclass(frozen=True, slots=True)
-class _Tie:
-    """`greater` must be at least `factor` times `lesser`, plus `margin` and the config `plus`.
-
-    `follows` says which of the two changes with the other. With `clients`, they are configs of such clients, or of the
-    brokers if the client has none of that name.
-    """
-
-    lesser: str
-    greater: str
-    follows: Literal["neither", "lesser", "greater", "either"] = "neither"
-    clients: Callable[[Client], object] | None = None
-    factor: float = 1
-    margin: int = 0
-    plus: str = ""
-
-
 def is_classic_member(client: Client) -> bool:
     """Whether a client sets its own session timeout."""
     return client.group is not None and not client.has_member_epochs
 
 
-def _is_librdkafka(client: Client) -> bool:
-    return client.library == "librdkafka"
+def _states_in_java(client: Client, config: str) -> bool:
+    """Java adapts the default of a limit to the configs below it, but not a stated value."""
+    return client.library == "java" and config in client.config
 
 
-def _is_java(client: Client) -> bool:
-    return client.library == "java"
+CLIENT_KINDS: Mapping[str, Callable[[Client], bool]] = {
+    "java": lambda client: client.library == "java",
+    "librdkafka": lambda client: client.library == "librdkafka",
+    "member": lambda client: client.group is not None,
+    "classic-member": is_classic_member,
+    "librdkafka-member": lambda client: client.library == "librdkafka" and is_classic_member(client),
+    "working": lambda client: client.work > 0,
+    "committing": lambda client: client.commits_offsets,
+    "auto-committing": lambda client: client.commits_automatically,
+    "transactional": lambda client: client.is_transactional,
+    "padding": lambda client: client.size > 0,  # records without padding do not fill even a tenth of a default buffer
+    "limits-backoff": lambda client: client.library != "aiokafka",
+    "limits-reconnect-backoff": lambda client: (
+        client.library == "librdkafka" or _states_in_java(client, "reconnect.backoff.max.ms")
+    ),
+    "limits-java-delivery": lambda client: _states_in_java(client, "delivery.timeout.ms"),
+}
+"""The clients to which the table of client configs can limit a tie or a probe."""
 
 
-def _limits_reconnect_backoff(client: Client) -> bool:
-    """Java's maximum follows the backoff, unless it is stated."""
-    return _is_librdkafka(client) or (_is_java(client) and "reconnect.backoff.max.ms" in client.config)
-
-
-def _is_librdkafka_member(client: Client) -> bool:
-    return _is_librdkafka(client) and is_classic_member(client)
-
-
-def _limits_java_delivery(client: Client) -> bool:
-    """Java extends only its default."""
-    return _is_java(client) and "delivery.timeout.ms" in client.config
-
-
-def _group_ties(prefix: str) -> tuple[_Tie, ...]:
+def _group_ties(prefix: str) -> tuple[Tie, ...]:
     heartbeat, session = f"{prefix}.heartbeat.interval.ms", f"{prefix}.session.timeout.ms"
     return (
-        _Tie(heartbeat, session, "lesser", factor=1.5),
-        _Tie(f"{prefix}.min.session.timeout.ms", session, "lesser"),
-        _Tie(session, f"{prefix}.max.session.timeout.ms"),
-        _Tie(f"{prefix}.min.heartbeat.interval.ms", heartbeat, "lesser"),
-        _Tie(heartbeat, f"{prefix}.max.heartbeat.interval.ms"),
+        Tie(heartbeat, session, "lesser", factor=1.5, is_heartbeat=True),
+        Tie(f"{prefix}.min.session.timeout.ms", session, "lesser"),
+        Tie(session, f"{prefix}.max.session.timeout.ms"),
+        Tie(f"{prefix}.min.heartbeat.interval.ms", heartbeat, "lesser"),
+        Tie(heartbeat, f"{prefix}.max.heartbeat.interval.ms"),
     )
 
 
 _TIES = (
     # Kafka logs an error for fewer than two heartbeats in a session (`KafkaConfig.validateValues`).
-    _Tie("broker.heartbeat.interval.ms", BROKER_SESSION, "lesser", factor=2),
-    _Tie("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
-    _Tie("replica.fetch.wait.max.ms", "replica.socket.timeout.ms"),
-    _Tie("connection.failed.authentication.delay.ms", "connections.max.idle.ms", margin=1),
+    Tie("broker.heartbeat.interval.ms", BROKER_SESSION, "lesser", factor=2, is_heartbeat=True),
+    Tie("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"),
+    Tie("replica.fetch.wait.max.ms", "replica.socket.timeout.ms"),
+    Tie("connection.failed.authentication.delay.ms", "connections.max.idle.ms", margin=1),
     *_group_ties("group.consumer"),
     *_group_ties("group.share"),
-    _Tie("group.share.min.record.lock.duration.ms", "group.share.record.lock.duration.ms", "lesser"),
-    _Tie("group.share.record.lock.duration.ms", "group.share.max.record.lock.duration.ms"),
-    # A session that is barely longer than the interval is accepted, but expires at the least delay.
-    _Tie("heartbeat.interval.ms", "session.timeout.ms", "lesser", is_classic_member, factor=1.5),
-    _Tie("group.min.session.timeout.ms", "session.timeout.ms", clients=is_classic_member),
-    _Tie("session.timeout.ms", "group.max.session.timeout.ms", clients=is_classic_member),
-    _Tie("transaction.timeout.ms", "transaction.max.timeout.ms", clients=lambda client: client.is_transactional),
-    _Tie("request.timeout.ms", "delivery.timeout.ms", "greater", _limits_java_delivery, plus="linger.ms"),
-    _Tie("linger.ms", "delivery.timeout.ms", "greater", _limits_java_delivery, plus="request.timeout.ms"),
-    _Tie("session.timeout.ms", "max.poll.interval.ms", "either", _is_librdkafka_member),
-    _Tie("reconnect.backoff.ms", "reconnect.backoff.max.ms", "either", _limits_reconnect_backoff),
-    # A client warns of a value above its maximum, and uses the maximum (`warnDisablingExponentialBackoff`).
-    _Tie("retry.backoff.ms", "retry.backoff.max.ms", "either", lambda client: client.library != "aiokafka"),
-    _Tie("socket.connection.setup.timeout.ms", "socket.connection.setup.timeout.max.ms", "either", _is_java),
-    _Tie("linger.ms", "delivery.timeout.ms", "greater", _is_librdkafka, margin=1),
-    # librdkafka accepts a smaller margin, but warns that its fetches will time out.
-    _Tie("fetch.max.wait.ms", "request.timeout.ms", clients=_is_librdkafka, margin=1000),
+    Tie("group.share.min.record.lock.duration.ms", "group.share.record.lock.duration.ms", "lesser"),
+    Tie("group.share.record.lock.duration.ms", "group.share.max.record.lock.duration.ms"),
+    *CLIENT_TIES,
 )
 
 
 class _Pair(NamedTuple):
     """A tie between two settings of a plan. `margin` includes the tie's `plus`."""
 
-    tie: _Tie
+    tie: Tie
     lesser: Path
     greater: Path
     margin: int
@@ -293,8 +221,12 @@ def edits_text(edits: Mapping[Path, int]) -> list[str]:
 def _required_by(plan: Plan, path: Path, value: object) -> Iterator[tuple[Path, int]]:
     if path[0] == "clients" and path[-1] == "enable.idempotence" and value is True:
         yield from _required_by_idempotence(path[1], plan.stated_clients[path[1]])
-    if isinstance(value, bool) or not isinstance(value, int):
-        return
+    elif isinstance(value, int) and not isinstance(value, bool):
+        yield from _required_by_ties(plan, path, value)
+
+
+def _required_by_ties(plan: Plan, path: Path, value: int) -> Iterator[tuple[Path, int]]:
+    """Yield the other side of each tie that a value breaks, if that side follows, with a value that restores it."""
     for pair in _pairs(plan, path):
         lesser, greater = (value if side == path else number_at(plan, side) for side in (pair.lesser, pair.greater))
         if lesser is None or greater is None or greater >= pair.least_greater(lesser):
@@ -302,8 +234,7 @@ def _required_by(plan: Plan, path: Path, value: object) -> Iterator[tuple[Path, 
         if path == pair.lesser and pair.tie.follows in ("greater", "either"):
             yield pair.greater, ceil(pair.least_greater(value))
         elif path == pair.greater and pair.tie.follows in ("lesser", "either"):
-            is_heartbeat = pair.tie.factor > 1
-            wanted = value // _HEARTBEATS_PER_SESSION if is_heartbeat else floor(pair.greatest_lesser(value))
+            wanted = value // _HEARTBEATS_PER_SESSION if pair.tie.is_heartbeat else floor(pair.greatest_lesser(value))
             yield pair.lesser, nearest_legal(plan, pair.lesser, wanted)
 
 
@@ -371,7 +302,7 @@ def _pairs_of(plan: Plan, owner: str | None) -> Iterator[_Pair]:
         return ("cluster", "config", config) if is_of_brokers else None
 
     for tie in _TIES:
-        applies = owner is None if tie.clients is None else client is not None and tie.clients(client)
+        applies = (client is not None and CLIENT_KINDS[tie.clients](client)) if tie.clients else owner is None
         if applies and (lesser := path_of(tie.lesser)) and (greater := path_of(tie.greater)):
             added = client_number(client, tie.plus) if client and tie.plus else None
             yield _Pair(tie, lesser, greater, tie.margin + (added or 0))

@@ -14,13 +14,13 @@ from typing import TypeVar
 
 from fencepost.analysis.account.link import UNEXPLAINED, Account, Config, Link
 from fencepost.analysis.report.figures.definitions import Figure
-from fencepost.base.config.client_configs import NUMBERS
+from fencepost.base.config.client_configs import NUMBERS, tagged
 from fencepost.base.trace.events import base_step
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.changes import Change, Path, paths_of
 from fencepost.scenario.why.harm import DAMAGE, SEND_ERRORS
 from fencepost.scenario.why.setting_table import java_name
-from fencepost.scenario.why.tuning import TUNABLES
+from fencepost.scenario.why.tuning import CURES
 
 _Key = TypeVar("_Key")
 
@@ -35,8 +35,7 @@ _OPEN_ENDED_PARTS = (
 
 _TIMING_KEYS = ("profile", "compression.type", "partitioner")
 _DECIDED_WITH = {
-    "max.poll.interval.ms": ("max.poll.records",),
-    "max.block.ms": ("buffer.memory", "batch.size"),
+    **tagged("with"),
     "broker.session.timeout.ms": ("profile",),
     "replica.lag.time.max.ms": ("profile",),
     "retention.ms": ("log.retention.ms", "segment.ms", "log.retention.check.interval.ms"),
@@ -98,7 +97,7 @@ class Suspects:
             return False
         keys = {java_name(path[-1]) for path in paths_of(change.patch)}
         changes_only_timing = all(key in NUMBERS or key.endswith(".ms") or key in _TIMING_KEYS for key in keys)
-        is_known_cure = harm.kind in change.cures or any(harm.kind in TUNABLES.get(key, ()) for key in keys)
+        is_known_cure = harm.kind in change.cures or any(harm.kind in CURES.get(key, ()) for key in keys)
         return changes_only_timing and not is_known_cure and deciding.isdisjoint(keys)
 
     def include(self, change: Change) -> bool:

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.report.figures.definitions import Figure
+from fencepost.base.config.client_configs import JAVA, tagged
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.why.changes import Change, Origin, Path, names_text, patch_of
 from fencepost.scenario.why.harm import DAMAGE
 from fencepost.scenario.why.setting_table import (
+    CLIENT_KINDS,
     IN_FLIGHT,
     companions,
     edits_text,
@@ -25,29 +27,9 @@ from fencepost.scenario.why.values import own_name, own_number
 
 _FACTOR = 10
 
-TUNABLES: Mapping[str, tuple[str, ...]] = {
-    "max.poll.interval.ms": (),
-    "max.poll.records": (),
-    "session.timeout.ms": (),
-    "heartbeat.interval.ms": (),
-    "auto.commit.interval.ms": ("repeated",),
-    "max.partition.fetch.bytes": (),
-    "transaction.timeout.ms": (),
-    "delivery.timeout.ms": (),
-    "request.timeout.ms": ("duplicates", "reordered"),
-    "batch.size": (),
-    "linger.ms": (),
-    "buffer.memory": (),
-    "max.block.ms": (),
-    IN_FLIGHT: ("reordered", "duplicates"),
-    "metadata.max.age.ms": ("skipped",),
-    "connections.max.idle.ms": ("lost", "dropped"),
-}
-"""The configs that are tried even at their defaults, each with the harms to records that it is known to reduce."""
-_NAMED_IF_THEY_MATTER = ("heartbeat.interval.ms", "delivery.timeout.ms", "max.block.ms")
-"""At their defaults, these are tried only if an account names them."""
-SLOW_TIMERS = ("metadata.max.age.ms", "connections.max.idle.ms")
-"""Their defaults are minutes, so a tenth may still not expire in a run."""
+_PROBED = sorted(tagged("probed"), key=lambda name: int(JAVA[name].tags["probed"][0]))
+CURES = tagged("cures")
+SLOW_TIMERS = tagged("slow")
 _TIMERS_WITH_REMEDIES = ("broker.session.timeout.ms", "replica.lag.time.max.ms", "retention.ms")
 
 
@@ -65,7 +47,7 @@ def tuned_settings(plan: Plan, harms: Sequence[Figure], suspected: Sequence[Conf
                 if (value := own_number(client, config)) is not None:
                     sharing[config, value, config in client.config, role].append(name)
     for (config, value, *_), names in sharing.items():
-        cures = tuple(kind for kind in TUNABLES.get(java_name(config), ()) if kind in harms_of(plan, names[0], harms))
+        cures = tuple(kind for kind in CURES.get(java_name(config), ()) if kind in harms_of(plan, names[0], harms))
         for new in _other_values(plan, ("clients", names[0], "config", config), value):
             yield replace(_change(plan, names, config, new, trade_off_of_value(config, value, new)), cures=cures)
 
@@ -74,7 +56,7 @@ def shorter_timers(plan: Plan, suspected: Sequence[Config]) -> Iterator[Change]:
     """Yield a tenth of each suspected timer that is at its default, and that no other change covers."""
     owners = defaultdict(list)
     for config in suspected:
-        if config.name.endswith(".ms") and java_name(config.name) not in (*TUNABLES, *_TIMERS_WITH_REMEDIES):
+        if config.name.endswith(".ms") and java_name(config.name) not in (*_PROBED, *_TIMERS_WITH_REMEDIES):
             owners[config.name, int(float(config.value)) // _FACTOR].append(config.owner)
     for (name, value), names in owners.items():
         trade_off = trade_off_of_value(name, value + 1, value)
@@ -110,19 +92,11 @@ def _configs(client: Client, harms: set[str], named: set[str]) -> Iterator[str]:
     # librdkafka's retries reorder records even with one request in flight, so that could help only by luck.
     useless = (IN_FLIGHT,) if client.library == "librdkafka" else ()
     yield from (name for name in client.config if is_number(client, name) and java_name(name) not in useless)
-    is_used = {
-        "max.poll.interval.ms": client.group is not None,
-        "max.poll.records": client.work > 0,
-        "session.timeout.ms": client.commits_offsets,
-        "auto.commit.interval.ms": client.commits_automatically,
-        "transaction.timeout.ms": client.is_transactional,
-        "buffer.memory": client.size > 0,  # records without padding do not fill even a tenth of the default
-        **{config: config in named for config in _NAMED_IF_THEY_MATTER},
-    }
     names = []
-    for config, cures in TUNABLES.items():
-        can_help = config not in useless and any(harm not in DAMAGE or harm in cures for harm in harms)
-        if can_help and is_used.get(config, True):
+    for config in _PROBED:
+        can_help = config not in useless and any(harm not in DAMAGE or harm in CURES.get(config, ()) for harm in harms)
+        is_suspected = config in named or "if-named" not in JAVA[config].tags
+        if can_help and is_suspected and all(CLIENT_KINDS[kind](client) for kind in JAVA[config].tags.get("for", ())):
             names.append(own_name(client, config))
     yield from (name for name in dict.fromkeys(names) if name and name not in client.config)
 

@@ -9,7 +9,7 @@ from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.keys.client_configs import accepted_configs
 from fencepost.scenario.language.keys.clients import Client, split_prefix
 from fencepost.scenario.language.keys.library_configs import counterpart, spelling
-from fencepost.scenario.language.keys.librdkafka_configs import OFF_AT_ZERO, PROPERTIES
+from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES
 from fencepost.scenario.language.planning.broker_session import (
     broker_configs,
 )
@@ -42,7 +42,7 @@ def own_number(client: Client, name: str) -> int | None:
     if client.library != "librdkafka":
         return int(value)
     number, known = client.librdkafka.number(name), PROPERTIES[name]
-    is_off = number <= 0 and known.names[0] in OFF_AT_ZERO
+    is_off = number <= 0 and known.is_off_at_zero
     return known.bounds[1] if is_off and known.bounds else number
 
 

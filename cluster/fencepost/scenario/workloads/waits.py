@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import fields
 from typing import TypeVar
 
+from fencepost.base.config.client_configs import tagged
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.waits import WorkloadBlocked, WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
@@ -19,15 +20,7 @@ from fencepost.scenario.language.keys.library_configs import counterpart, spelli
 BLOCKED_US = 250_000
 """A shorter wait is the ordinary setup of a connection."""
 
-_TIMING_CONFIGS = (
-    *("request.timeout.ms", "retry.backoff.ms", "retry.backoff.max.ms", "reconnect.backoff.max.ms"),
-    *("socket.connection.setup.timeout.ms", "connections.max.idle.ms", "metadata.max.age.ms", "client.rack"),
-    *("delivery.timeout.ms", "max.block.ms", "linger.ms", "retries", "transaction.timeout.ms"),
-    *("heartbeat.interval.ms", "max.poll.interval.ms", "max.poll.records", "isolation.level", "auto.offset.reset"),
-    *("fetch.min.bytes", "fetch.max.wait.ms", "max.partition.fetch.bytes", "fetch.max.bytes"),
-    *("batch.size", "max.in.flight.requests.per.connection"),
-    *("partition.assignment.strategy", "group.instance.id", "group.remote.assignor", "session.timeout.ms"),
-)
+_TIMING_CONFIGS = tagged("traced")
 
 _Result = TypeVar("_Result")
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from fencepost.base.config.client_configs import validation_error
+from fencepost.base.config.client_configs import BOOLEANS, JAVA, NUMBERS, Role, tagged, validation_error
 from fencepost.base.config.release_changes import CLIENT_ADDED_IN
 from fencepost.base.config.types import reset_duration_ms
 from fencepost.base.kafka_releases import RESET_BY_DURATION, SHARE_CONSUMERS, is_at_least
@@ -22,47 +22,21 @@ from fencepost.scenario.language.keys.librdkafka_configs import COUNTERPARTS, PR
 ConfigTable = Mapping[str, tuple[str, type]]
 """Maps Kafka's config names to aiokafka's argument names and types."""
 
-_COMMON_CONFIGS: ConfigTable = {
-    "connections.max.idle.ms": ("connections_max_idle_ms", int),
-    "metadata.max.age.ms": ("metadata_max_age_ms", int),
-    "request.timeout.ms": ("request_timeout_ms", int),
-    "retry.backoff.ms": ("retry_backoff_ms", int),
-}
 
-PRODUCER_CONFIGS: ConfigTable = {
-    **_COMMON_CONFIGS,
-    "batch.size": ("max_batch_size", int),
-    "compression.type": ("compression_type", str),
-    "enable.idempotence": ("enable_idempotence", bool),
-    "linger.ms": ("linger_ms", int),
-    "max.request.size": ("max_request_size", int),
-    "transaction.timeout.ms": ("transaction_timeout_ms", int),
-}
+def _aiokafka_configs(role: Role) -> ConfigTable:
+    table = {}
+    for name, spelled in tagged("aiokafka").items():
+        if JAVA[name].role in (role, "both"):
+            is_number = name in NUMBERS or name.endswith(".ms")
+            kind = int if is_number else bool if name in BOOLEANS else str
+            table[name] = spelled[0] if spelled else name.replace(".", "_"), kind
+    return table
+
+
+PRODUCER_CONFIGS = _aiokafka_configs("producer")
+CONSUMER_CONFIGS = _aiokafka_configs("consumer")
 
 ASSIGNORS = "partition.assignment.strategy"
-
-CONSUMER_CONFIGS: ConfigTable = {
-    **_COMMON_CONFIGS,
-    "auto.commit.interval.ms": ("auto_commit_interval_ms", int),
-    "auto.offset.reset": ("auto_offset_reset", str),
-    "check.crcs": ("check_crcs", bool),
-    "client.rack": ("client_rack", str),
-    "enable.auto.commit": ("enable_auto_commit", bool),
-    "exclude.internal.topics": ("exclude_internal_topics", bool),
-    "fetch.max.bytes": ("fetch_max_bytes", int),
-    "fetch.max.wait.ms": ("fetch_max_wait_ms", int),
-    "fetch.min.bytes": ("fetch_min_bytes", int),
-    "group.instance.id": ("group_instance_id", str),
-    "heartbeat.interval.ms": ("heartbeat_interval_ms", int),
-    "isolation.level": ("isolation_level", str),
-    "max.partition.fetch.bytes": ("max_partition_fetch_bytes", int),
-    "max.poll.interval.ms": ("max_poll_interval_ms", int),
-    "max.poll.records": ("max_poll_records", int),
-    ASSIGNORS: ("partition_assignment_strategy", str),
-    "rebalance.timeout.ms": ("rebalance_timeout_ms", int),
-    "session.timeout.ms": ("session_timeout_ms", int),
-}
-
 DELIVERY_TIMEOUT = "delivery.timeout.ms"
 """aiokafka lacks it and retries for `request.timeout.ms`. The transactional workload enforces it itself."""
 
@@ -88,9 +62,9 @@ _ANY_CONSUMER = SHARE_CONSUMER.union(_NEWER_COMMON, JAVA_CONSUMER, CONSUMER_CONF
 CLIENT_CONFIGS = _ANY_PRODUCER | _ANY_CONSUMER | (PROPERTIES.keys() - {"message.max.bytes", "partitioner"})
 """The configs that any built-in client accepts, except two that are more often meant for brokers, or as a key."""
 
-_MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
+_MEMBERSHIP = {name for name, needs in tagged("needs").items() if "group" in needs}
 _FIXED_IN_A_COPY = {"auto.commit.interval.ms", "enable.auto.commit", "enable.idempotence"}
-CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
+CLASSIC_ONLY = {name for name, needs in tagged("needs").items() if "classic" in needs}
 _SCENARIO_KEYS = {
     "acks": "acks",
     "request.required.acks": "acks",

@@ -1,16 +1,13 @@
-"""librdkafka's configs: names, aliases, ranges, defaults and constraints, and what the built-in clients do with each.
-
-The table is closed, because a scenario must not be able to set addresses, credentials or paths.
-"""
+"""librdkafka's configs by name, the defaults that depend on others, and the combinations that it rejects."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Literal, cast
 from zlib import crc32
 
+from fencepost.base.config.client_configs import ENTRIES, JAVA, Property, Role, Support
 from fencepost.client.producer.config import IDEMPOTENT_IN_FLIGHT_MAX
 from fencepost.client.producer.fnv1a import fnv1a
 from fencepost.client.producer.murmur2 import key_hash
@@ -19,215 +16,21 @@ from fencepost.client.rules import LIBRDKAFKA
 RELEASE = "2.17"
 """The release that the simulator models."""
 
-Role = Literal["producer", "consumer", "both"]
-Support = Literal["modeled", "ignored", "ignored-by-model", "real-only", "default-only"]
-"""`ignored` has no effect on any backend. The simulator rejects a `real-only` value that could affect a run, and every
-backend rejects a `default-only` value other than the default."""
-
-_TABLE = """
-[both modeled]
-allow.auto.create.topics - true|false
-api.version.request.timeout.ms 10000 1..300000
-client.rack - text
-connections.max.idle.ms 0 0..
-max.in.flight.requests.per.connection,max.in.flight 1000000 1..1000000
-message.max.bytes 1000000 1000..1000000000
-metadata.max.age.ms 900000 1..86400000
-metadata.recovery.rebootstrap.trigger.ms 300000 0..
-metadata.recovery.strategy rebootstrap none|rebootstrap
-receive.message.max.bytes 100000000 1000..
-reconnect.backoff.max.ms 10000 0..3600000
-reconnect.backoff.ms 100 0..3600000
-retry.backoff.max.ms 1000 1..300000
-retry.backoff.ms 100 1..300000
-socket.connection.setup.timeout.ms 30000 1000..
-socket.timeout.ms 60000 10..300000
-topic.metadata.propagation.max.ms 30000 0..3600000
-topic.metadata.refresh.interval.ms 300000 -1..3600000
-[producer modeled]
-batch.num.messages 10000 1..1000000
-batch.size 1000000 1..
-compression.level -1 -1..12
-compression.type,compression.codec none none|gzip|snappy|lz4|zstd|inherit
-enable.idempotence false true|false
-linger.ms,queue.buffering.max.ms 5 0.0..900000
-message.timeout.ms,delivery.timeout.ms 300000 0..
-partitioner consistent_random consistent|consistent_random|murmur2|murmur2_random|fnv1a|fnv1a_random|random
-queue.buffering.max.kbytes 1048576 1..
-queue.buffering.max.messages 100000 0..
-request.timeout.ms 30000 1..900000
-retries,message.send.max.retries 2147483647 0..
-sticky.partitioning.linger.ms 10 0..900000
-[consumer modeled]
-auto.commit.interval.ms 5000 0..86400000
-auto.offset.reset latest earliest|smallest|beginning|latest|largest|end|error
-check.crcs false true|false
-enable.auto.commit true true|false
-enable.auto.offset.store true true|false
-fetch.error.backoff.ms 500 0..300000
-fetch.max.bytes 52428800 0..2147483135
-fetch.min.bytes 1 1..100000000
-fetch.queue.backoff.ms 1000 0..300000
-fetch.wait.max.ms 500 0..300000
-group.instance.id - text
-group.protocol classic classic|consumer
-group.remote.assignor - text
-heartbeat.interval.ms 3000 1..3600000
-isolation.level read_committed read_committed|read_uncommitted
-max.partition.fetch.bytes,fetch.message.max.bytes 1048576 1..1000000000
-max.poll.interval.ms 300000 1..86400000
-partition.assignment.strategy range,roundrobin text
-queued.max.messages.kbytes 65536 1..2097151
-queued.min.messages 100000 1..10000000
-session.timeout.ms 45000 1..3600000
-[both ignored-by-model]
-broker.address.family any any|v4|v6
-broker.address.ttl 1000 0..86400000
-client.dns.lookup use_all_dns_ips use_all_dns_ips|resolve_canonical_bootstrap_servers_only
-enable.metrics.push true true|false
-message.copy.max.bytes 65535 0..1000000000
-socket.keepalive.enable false true|false
-socket.nagle.disable true true|false
-socket.receive.buffer.bytes 0 0..100000000
-socket.send.buffer.bytes 0 0..100000000
-[producer ignored-by-model]
-transaction.timeout.ms 60000 1000..
-[both ignored]
-api.version.fallback.ms 0 0..604800000
-broker.version.fallback 0.10.0 text
-builtin.features - text
-client.software.name - text
-client.software.version - text
-debug - text
-enable.random.seed true true|false
-enabled_events 0 0..
-internal.termination.signal 0 0..128
-log.connection.close true true|false
-log.queue false true|false
-log.thread.name true true|false
-log_level 6 0..7
-reconnect.backoff.jitter.ms 0 0..3600000
-socket.blocking.max.ms 1000 1..60000
-statistics.interval.ms 0 0..86400000
-topic.metadata.refresh.fast.cnt 10 0..1000
-topic.metadata.refresh.sparse true true|false
-[producer ignored]
-delivery.report.only.error false true|false
-produce.offset.report false true|false
-[consumer ignored]
-auto.commit.enable true true|false
-consume.callback.max.messages 0 0..1000000
-enable.partition.eof false true|false
-max.poll.records 500 1..
-offset.store.path . text
-offset.store.sync.interval.ms -1 -1..86400000
-[both real-only]
-api.version.request true true|false
-socket.max.fails 1 0..1000000
-topic.metadata.refresh.fast.interval.ms 100 1..60000
-[producer real-only]
-enable.gapless.guarantee false true|false
-queue.buffering.backpressure.threshold 1 1..1000000
-queuing.strategy fifo fifo|lifo
-[consumer real-only]
-coordinator.query.interval.ms 600000 1..3600000
-[both default-only]
-topic.blacklist - text
-[consumer default-only]
-group.protocol.type consumer text
-offset.store.method broker none|file|broker
-"""
-"""Under `[role support]`, each line has a name with its aliases, the default or `-`, and the values."""
-
-COUNTERPARTS: Mapping[str, str] = {
-    "buffer.memory": "queue.buffering.max.kbytes",
-    "compression.gzip.level": "compression.level",
-    "compression.lz4.level": "compression.level",
-    "compression.zstd.level": "compression.level",
-    "default.api.timeout.ms": "socket.timeout.ms",
-    "fetch.max.wait.ms": "fetch.wait.max.ms",
-    "max.block.ms": "message.timeout.ms",
-    "max.request.size": "message.max.bytes",
-    "metadata.max.age.ms": "topic.metadata.refresh.interval.ms",
-    "partitioner.adaptive.partitioning.enable": "sticky.partitioning.linger.ms",
-    "partitioner.class": "partitioner",
-    "rebalance.timeout.ms": "max.poll.interval.ms",
-    "receive.buffer.bytes": "socket.receive.buffer.bytes",
-    "request.timeout.ms": "socket.timeout.ms",
-    "send.buffer.bytes": "socket.send.buffer.bytes",
-    "socket.connection.setup.timeout.max.ms": "socket.connection.setup.timeout.ms",
+PROPERTIES: Mapping[str, Property] = {
+    name: entry.librdkafka for entry in ENTRIES if entry.librdkafka for name in entry.librdkafka.names
 }
+"""By name and by alias."""
+
+COUNTERPARTS: Mapping[str, str] = {name: own for name in sorted(JAVA) if (own := JAVA[name].counterpart)}
 """The config that does the job of one of Java's, if it has another name. librdkafka may use Java's name otherwise."""
-
-OFF_AT_ZERO = {
-    "connections.max.idle.ms",
-    "message.timeout.ms",
-    "queue.buffering.max.messages",
-    "topic.metadata.refresh.interval.ms",
-}
-"""The limits and intervals that 0 turns off."""
 
 _SET_BY_THE_RUN = re.compile(
     r"(ssl|sasl|https|security|enable\.ssl|enable\.sasl)\..*|bootstrap\.servers|metadata\.broker\.list|client\.id"
 )
 _KEY_HASHES: Mapping[str, Callable[[bytes], int]] = {"murmur2": key_hash, "fnv1a": fnv1a}
-_INT_MAX = 2**31 - 1
 _FETCH_FRAMING_BYTES = 512
 _WITHOUT_API_VERSIONS = ("0.6.", "0.7.", "0.8.", "0.9.")
-_SHORT_BOOLEANS = {"1": "true", "t": "true", "0": "false", "f": "false"}
 _RESETS = {"smallest": "earliest", "beginning": "earliest", "largest": "latest", "end": "latest", "error": "none"}
-
-
-@dataclass(frozen=True, slots=True)
-class Property:
-    """One config. A number has `bounds`, an enumeration has `choices`, and a text has neither."""
-
-    names: tuple[str, ...]
-    """The usual name, and then its aliases."""
-    default: str | None
-    bounds: tuple[int, int] | None
-    choices: tuple[str, ...]
-    role: Role
-    support: Support
-    allows_fraction: bool = False
-
-    def normalized(self, value: str) -> str:
-        """Return a value with the words of an enumeration in lower case, and a Boolean as `true` or `false`."""
-        word = value.lower() if self.choices else value
-        if word == "inherit" and word in self.choices:  # a topic's codec, from a producer that has no other
-            return "none"
-        return _SHORT_BOOLEANS.get(word, word) if self.choices == ("true", "false") else word
-
-    def problem(self, value: str) -> str:
-        """Return why librdkafka or the built-in clients reject a value, or an empty string."""
-        if self.bounds is not None:
-            low, high = self.bounds
-            pattern = r"-?[0-9]{1,10}(\.[0-9]{1,6})?" if self.allows_fraction else r"-?[0-9]{1,10}"
-            is_valid = re.fullmatch(pattern, value) and low <= float(value) <= high
-            return "" if is_valid else f"write a number from {low} to {high}"
-        is_valid_choice = not self.choices or self.normalized(value) in self.choices
-        return "" if is_valid_choice else f"write {' or '.join(self.choices)}"
-
-
-def _parse(table: str) -> Iterator[Property]:
-    for section in table.split("[")[1:]:
-        heading, *lines = section.strip().splitlines()
-        role, support = heading.rstrip("]").split()
-        for names, default, values in map(str.split, lines):
-            low, is_number, high = values.partition("..")
-            yield Property(
-                tuple(names.split(",")),
-                None if default == "-" else default,
-                (int(float(low)), int(high or _INT_MAX)) if is_number else None,
-                tuple(values.split("|")) if "|" in values else (),
-                cast("Role", role),
-                cast("Support", support),
-                allows_fraction="." in low,
-            )
-
-
-PROPERTIES: Mapping[str, Property] = {name: each for each in _parse(_TABLE) for name in each.names}
-"""By name and by alias."""
 
 
 def names_for(role: Role) -> frozenset[str]:

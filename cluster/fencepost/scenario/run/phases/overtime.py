@@ -22,6 +22,7 @@ from fencepost.analysis.outages.queries.unfinished import (
     unfinished_waits,
     waiting_now,
 )
+from fencepost.base.config.client_configs import is_timeout
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import LoadStopped, OvertimeBegan, StepEnded
@@ -240,7 +241,7 @@ def longest_timeout_s(plan: Plan, clients: Iterable[Client]) -> float:
         elif client.group is not None:
             own_ms["session.timeout.ms"] = ConsumerConfig.session_timeout_ms
         for name, value in client.config.items():
-            if name.endswith(".timeout.ms") or name in ("max.block.ms", "max.poll.interval.ms"):
+            if is_timeout(name):
                 own_ms[name] = int(value)
         timeouts_ms += own_ms.values()
     return max(timeouts_ms) / 1000

@@ -15,6 +15,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from fencepost.base.config.client_configs import Role
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.client.errors import BEFORE_APPEND, ClientError, NamedError
@@ -26,7 +27,7 @@ from fencepost.lab.targets.producers import own_transactional_id
 from fencepost.runtime.python_process import python_environment
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import model_refusal
-from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, Role, names_for
+from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, names_for
 from fencepost.scenario.workloads.libraries import RETRY_S, java_clients
 from fencepost.scenario.workloads.libraries.librdkafka_model import ModelConsumer, ModelProducer
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.base.units import NEVER
+from fencepost.client.config import ClientConfig
 from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.errors import NoOffsetForPartition
 from fencepost.client.consumer.prefetching import PrefetchingConsumer
@@ -22,60 +23,19 @@ from fencepost.lab import Target
 from fencepost.lab.targets.admin_client import client_security
 from fencepost.lab.targets.producers import bootstrap_of
 from fencepost.scenario.language.keys.clients import Client
-from fencepost.scenario.language.keys.librdkafka_configs import OFF_AT_ZERO, Settings
+from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES, Settings
 from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 
-_COMMON = {
-    "connections.max.idle.ms": "connections.max.idle.ms",
-    "handshake.timeout.ms": "api.version.request.timeout.ms",
-    "metadata.expiry.ms": "metadata.max.age.ms",
-    "metadata.max.age.ms": "topic.metadata.refresh.interval.ms",
-    "metadata.recovery.rebootstrap.trigger.ms": "metadata.recovery.rebootstrap.trigger.ms",
-    "reconnect.backoff.max.ms": "reconnect.backoff.max.ms",
-    "reconnect.backoff.ms": "reconnect.backoff.ms",
-    "request.timeout.ms": "socket.timeout.ms",
-    "response.bytes.max": "receive.message.max.bytes",
-    "retry.backoff.max.ms": "retry.backoff.max.ms",
-    "retry.backoff.ms": "retry.backoff.ms",
-    "socket.connection.setup.timeout.max.ms": "socket.connection.setup.timeout.ms",
-    "socket.connection.setup.timeout.ms": "socket.connection.setup.timeout.ms",
+_NUMBERS = {
+    field: own for own in PROPERTIES.values() if own.support == "modeled" and own.bounds for field in own.fields
 }
 """For each number of the model, the config of librdkafka that sets it."""
-_PRODUCER = {
-    **_COMMON,
-    "batch.records.max": "batch.num.messages",
-    "batch.size": "batch.size",
-    "buffer.memory": "queue.buffering.max.kbytes",
-    "delivery.timeout.ms": "message.timeout.ms",
-    "linger.ms": "linger.ms",
-    "max.in.flight.requests.per.connection": "max.in.flight",
-    "max.request.size": "message.max.bytes",
-    "produce.timeout.ms": "request.timeout.ms",
-    "queue.records.max": "queue.buffering.max.messages",
-    "retries": "retries",
-    "sticky.ms": "sticky.partitioning.linger.ms",
-    "topic.propagation.ms": "topic.metadata.propagation.max.ms",
-}
-_CONSUMER = {
-    **_COMMON,
-    "auto.commit.interval.ms": "auto.commit.interval.ms",
-    "fetch.error.backoff.ms": "fetch.error.backoff.ms",
-    "fetch.max.bytes": "fetch.max.bytes",
-    "fetch.max.wait.ms": "fetch.wait.max.ms",
-    "fetch.min.bytes": "fetch.min.bytes",
-    "heartbeat.interval.ms": "heartbeat.interval.ms",
-    "max.partition.fetch.bytes": "max.partition.fetch.bytes",
-    "max.poll.interval.ms": "max.poll.interval.ms",
-    "prefetch.backoff.ms": "fetch.queue.backoff.ms",
-    "prefetch.bytes": "queued.max.messages.kbytes",
-    "prefetch.records": "queued.min.messages",
-    "session.timeout.ms": "session.timeout.ms",
-}
 _OFF = NEVER // 4  # it stays below NEVER when it is added to a time
 _LEVELS_MAX = {"gzip": 9, "lz4": 12, "zstd": 12}
 
 
-def _fields(name: str, settings: Settings, numbers: Mapping[str, str]) -> dict[str, Any]:
+def _fields(name: str, settings: Settings, kind: type[ClientConfig]) -> dict[str, Any]:
+    numbers = {field: own.names[0] for field, own in _NUMBERS.items() if hasattr(kind, field.replace(".", "_"))}
     fields: dict[str, Any] = {
         "client_id": name,
         "metadata_recovery_strategy": settings.text("metadata.recovery.strategy"),
@@ -84,14 +44,14 @@ def _fields(name: str, settings: Settings, numbers: Mapping[str, str]) -> dict[s
     }
     for field, config in numbers.items():
         number = settings.number(config) * (1024 if config.endswith(".kbytes") else 1)
-        fields[field.replace(".", "_")] = _OFF if config in OFF_AT_ZERO and number <= 0 else number
+        fields[field.replace(".", "_")] = _OFF if PROPERTIES[config].is_off_at_zero and number <= 0 else number
     return fields
 
 
 def producer_config(name: str, client: Client) -> ProducerConfig:
     """Return the model's config for a client's producer."""
     settings = client.librdkafka
-    fields, codec = _fields(name, settings, _PRODUCER), settings.text("compression.type") or ""
+    fields, codec = _fields(name, settings, ProducerConfig), settings.text("compression.type") or ""
     fields["batch_size"] = min(fields["batch_size"], fields["max_request_size"])
     if codec in _LEVELS_MAX and (level := settings.number("compression.level")) > 0:
         fields[f"compression_{codec}_level"] = min(level, _LEVELS_MAX[codec])
@@ -109,7 +69,7 @@ def consumer_config(name: str, client: Client) -> ConsumerConfig:
     """Return the model's config for a client's consumer."""
     settings = client.librdkafka
     return ConsumerConfig(
-        **_fields(name, settings, _CONSUMER),
+        **_fields(name, settings, ConsumerConfig),
         allow_auto_create_topics=settings.flag("allow.auto.create.topics"),
         auto_offset_reset=client.offset_reset,
         check_crcs=settings.flag("check.crcs"),
