@@ -19,6 +19,7 @@ from fencepost.course.grading import grade
 from fencepost.course.reasons import reason
 from fencepost.course.review import review
 from fencepost.scenario import ScenarioError, check_schema, make_plan, read_document
+from fencepost.scenario.language.conditions.expressions import ExtraValue, Vocabulary, parse_expression
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.run.checks.verdicts import checks_of_steps
 
@@ -113,10 +114,16 @@ def test_feedback_says_what_happened_for_each_kind_of_goal(number, wrong, text):
         ("rate(acked(p1)) == 0", "rate(acked(p1)) was 5", "the records per second acknowledged to p1 to be 0, but it"),
         ("hw(orders-0) >= 8", "hw(orders-0) was 5", "hw(orders-0) to be at least 8, but it"),
         ("acked(p1) == sent(p1)", "acked(p1) was 5", "acked(p1) == sent(p1), but acked(p1)"),
+        ("lag(group:g1) < 0.5", "lag(group:g1) was 5", "the lag of g1 to be below 0.5, but it"),
+        ("waiting(p1) <= 2", "waiting(p1) was 5", "the number of waiting records of p1 to be at most 2, but it"),
+        ("acked >= 9", "acked was 5", "the number of records acknowledged to all clients to be at least 9, but it"),
+        ("isr(orders-0).size == 3", "isr(orders-0).size was 5", "isr(orders-0).size to be 3, but it"),
+        ("latency(p1, p99) < 1ms", "latency(p1, p99) was 5", "latency(p1, p99) < 1ms, but latency(p1, p99)"),
     ],
 )
 def test_condition_is_quoted_only_where_it_has_no_words(condition, observed, text):
-    assert unmet_condition(condition, observed) == f"The goal needs {text} was 5."
+    vocabulary = Vocabulary(("b1",), ("p1",), {"orders": 1}, extra_values={"waiting(p1)": ExtraValue(lambda: 5)})
+    assert unmet_condition(parse_expression(condition, vocabulary), observed) == f"The goal needs {text} was 5."
 
 
 @pytest.mark.thorough

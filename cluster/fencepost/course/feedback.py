@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-import re
-
 from fencepost.analysis.plurals import noun_for
 from fencepost.analysis.report.harm import harms_found_by
 from fencepost.analysis.report.result import CheckResult, RunResult
-from fencepost.scenario.run.checks.verdicts import CORRECT_STEP
+from fencepost.scenario.language.conditions.expressions import Expression, Term
 
-_LIMIT = re.compile(r"(?P<term>\S+) (?P<operator>[=<>]=|[<>]) (?P<number>[\d.]+)")
 _OPERATORS = {"==": "", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
-_TERM = re.compile(r"(?P<function>[a-z(-]+?)(?:\((?:group:)?(?P<subject>[^()]+)\)+)?")
 _TERMS = {
     "lost": "the number of lost records",
     "sent": "the number of records that {} sent",
     "acked": "the number of records acknowledged to {}",
-    "rate(acked": "the records per second acknowledged to {}",
+    "rate(acked)": "the records per second acknowledged to {}",
     "waiting": "the number of waiting records of {}",
     "consumed": "the number of records that {} read",
     "repeated": "the number of records that {} processed again",
@@ -32,18 +28,18 @@ _TERMS = {
 """The values that exercises and missions limit, in words. Any other is quoted as it is written."""
 
 
-def feedback(check: CheckResult, result: RunResult) -> str:
-    """Return the goal that a check stands for, followed by what the run did instead."""
+def feedback(check: CheckResult, result: RunResult, condition: Expression | None = None) -> str:
+    """Return the goal that a check stands for, followed by what the run did instead. An invariant has no condition."""
     if check.id == "recovered":  # every run has this check, and its statement is already in words
         return f'The goal "{check.statement}" is not met. {check.detail}.'
     goal = check.id.replace("-", " ")
-    return f'The goal "{goal}" is not met. {_finding(check, result)}'
+    return f'The goal "{goal}" is not met. {_finding(check, result, condition)}'
 
 
-def _finding(check: CheckResult, result: RunResult) -> str:
+def _finding(check: CheckResult, result: RunResult, condition: Expression | None) -> str:
     if check.outcome == "unknown":
         # The detail would advise a learner to edit the check or a step.
-        reason = check.evidence if check.evidence_count == 0 else check.detail.removesuffix(f". {CORRECT_STEP}")
+        reason = check.evidence if check.evidence_count == 0 else check.missed_steps or check.detail
         return f"The run cannot show it: {reason}."
     if check.outcome == "holds":
         evidence = f" ({check.evidence})" if check.evidence else ""
@@ -54,23 +50,27 @@ def _finding(check: CheckResult, result: RunResult) -> str:
         count = check.violation_count
         return f"The run has {count:,} {noun_for(count, 'violation')}. The first: {check.violations[0]}."
     when = f" at {check.sightings[0].at_s:.1f} s" if check.sightings else ""
-    return unmet_condition(check.statement, check.observed or check.detail, when, is_forbidden=check.kind == "never")
+    observed = check.observed or check.detail
+    if condition is None:
+        return f"The goal needs {check.statement}, but{when} {observed}."
+    return unmet_condition(condition, observed, when, is_forbidden=check.kind == "never")
 
 
-def unmet_condition(condition: str, observed: str, when: str = "", *, is_forbidden: bool = False) -> str:
+def unmet_condition(condition: Expression, observed: str, when: str = "", *, is_forbidden: bool = False) -> str:
     """Return a sentence that contrasts a goal's condition with the observed values, such as `lag(r1) was 71`."""
-    limit = _LIMIT.fullmatch(condition)
-    if limit is None:
-        return f"The goal {'rules out' if is_forbidden else 'needs'} {condition}, but{when} {observed}."
-    demand = f"{'never ' if is_forbidden else ''}to be {_OPERATORS[limit['operator']]}{limit['number']}"
+    is_amount = condition.bound is not None and condition.bound >= 0  # a negative number is a code, as in acks=-1
+    limits_one_term = is_amount and bool(condition.terms) and condition.operator in _OPERATORS
+    if not limits_one_term:
+        return f"The goal {'rules out' if is_forbidden else 'needs'} {condition.text}, but{when} {observed}."
+    (term,) = condition.terms
+    demand = f"{'never ' if is_forbidden else ''}to be {_OPERATORS[condition.operator]}{condition.bound}"
     # A value such as a lag does not exist until its client has started.
-    observed = observed.replace(limit["term"], "it", 1).replace("it was none, ", "it was ")
-    return f"The goal needs {term_in_words(limit['term'])} {demand}, but{when} {observed}."
+    observed = observed.replace(term.text, "it", 1).replace("it was none, ", "it was ")
+    return f"The goal needs {term_in_words(term)} {demand}, but{when} {observed}."
 
 
-def term_in_words(text: str) -> str:
+def term_in_words(term: Term) -> str:
     """Return a phrase such as `the lag of r1` for `lag(r1)`."""
-    term = _TERM.fullmatch(text)
-    if term is None or term["function"] not in _TERMS:
-        return text
-    return _TERMS[term["function"]].format(term["subject"] or "all clients")
+    if term.call.name not in _TERMS:
+        return term.text
+    return _TERMS[term.call.name].format(term.call.argument.removeprefix("group:") or "all clients")

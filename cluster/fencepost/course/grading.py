@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from msgspec import Struct
 
@@ -11,6 +11,7 @@ from fencepost.base.trace.events import Traced
 from fencepost.course.feedback import feedback
 from fencepost.course.missions import unmet_goals
 from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.lesson import Exercise
 from fencepost.scenario.language.planning.plan import Plan
@@ -28,6 +29,8 @@ class Grade(Struct, frozen=True):
     trace: Sequence[Traced]
     goals: tuple[str, ...] = ()
     """The goals of a mission that were not reached."""
+    conditions: Mapping[str, Expression | None] = {}
+    """By the ID of each check."""
 
     @property
     def seed(self) -> int:
@@ -37,7 +40,8 @@ class Grade(Struct, frozen=True):
     @property
     def unmet(self) -> list[str]:
         """The goals that this run missed, each with what happened instead, and the steps that had no effect."""
-        checks = [feedback(check, self.result) for check in self.result.checks if not check.is_as_expected]
+        missed = (check for check in self.result.checks if not check.is_as_expected)
+        checks = [feedback(check, self.result, self.conditions.get(check.id)) for check in missed]
         return [*self.goals, *checks, *self.result.unfired]
 
 
@@ -50,20 +54,21 @@ def grade(document: Document, exercise: Exercise, on_run: Callable[[int], object
     plan = make_plan(document)
     if problems := simulation_problems(plan):
         raise ScenarioError(problems)
+    conditions = {check.id: check.expression for check in plan.checks}
     if exercise.mission is not None:  # the learner acted on what this seed showed
         run = run_in_simulation(plan, plan.scenario.seed, "", is_hashing=False)
         goals = unmet_goals(plan, exercise.mission, run.trace)
-        return Grade(not goals, 1, run.result, run.trace, tuple(goals))
+        return Grade(not goals, 1, run.result, run.trace, tuple(goals), conditions)
     first = None
     for seed in range(1, exercise.runs + 1):
         run = run_in_simulation(plan, seed, "", is_hashing=False)
         if on_run is not None:
             on_run(seed)
         if (run.result.verdict == "as-expected") == exercise.breaks:
-            return Grade(exercise.breaks, seed, run.result, run.trace)
+            return Grade(exercise.breaks, seed, run.result, run.trace, conditions=conditions)
         first = first or run
     assert first is not None, "an exercise has at least one run"
-    return Grade(not exercise.breaks, exercise.runs, first.result, first.trace)
+    return Grade(not exercise.breaks, exercise.runs, first.result, first.trace, conditions=conditions)
 
 
 def simulation_problems(plan: Plan) -> list[str]:

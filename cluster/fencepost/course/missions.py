@@ -72,11 +72,12 @@ class MissionProgress:
         goal = self.unmet[0]
         grown = {text: value for text, value in self._kept.items() if value}
         sentences = [f"{_growth_text(grown)}."] if grown else []
-        false = {text: self._expressions[text] for text in goal.when if not self._holds([text])}
-        sentences += (unmet_condition(text, current_values(one, self._scope)) for text, one in false.items())
+        false = [self._expressions[text] for text in dict.fromkeys(goal.when) if not self._holds([text])]
+        sentences += (unmet_condition(condition, current_values(condition, self._scope)) for condition in false)
         for text, needed in goal.grows.items():
             if (growth := self._growth(text)) < needed:
-                sentences.append(f"The goal needs {term_in_words(text)} to grow by {needed:g}, not by {growth:g}.")
+                words = term_in_words(self._expressions[text].terms[0])
+                sentences.append(f"The goal needs {words} to grow by {needed:g}, not by {growth:g}.")
         if self._true_since_us is not None and (lasted_us := self._scope.now_us - self._true_since_us) < goal.lasts:
             sentences.append(f"That must last for {seconds_text(goal.lasts)}, but lasted {seconds_text(lasted_us)}.")
         return " ".join(sentences)

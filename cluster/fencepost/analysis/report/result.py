@@ -125,6 +125,8 @@ class CheckResult:
     """None unless it limits one number."""
     wait: CheckedWait | None = None
     """The wait that broke its limit on a delay, a latency or a lag. A chain's longest one is here in any case."""
+    missed_steps: str = ""
+    """For a check that a step missed, the detail without the advice to correct that step."""
     detects_incident: bool = False
     """It holds while an incident's metric shows the problem, so a fix is expected to violate it."""
 

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from fencepost.analysis.clients import client_values
 from fencepost.analysis.clients.activity import Clients
@@ -150,6 +150,16 @@ class Vocabulary:
 Limit = Literal["lower", "upper", ""]
 
 
+class Call(NamedTuple):
+    """A value's name and its argument, as written. A rate's name includes what it counts, as in `rate(acked)`."""
+
+    name: str = ""
+    argument: str = ""
+
+
+_NO_CALL = Call()
+
+
 @dataclass(frozen=True, slots=True)
 class Term:
     """A side of a condition that is not a constant, such as `latency(shop, p90)`."""
@@ -170,6 +180,8 @@ class Term:
     limit: Limit
     """The limit that the comparison puts on it."""
     chain: Chain | None = None
+    call: Call = _NO_CALL
+    """Empty for a variable, a view and a size."""
 
     @property
     def covers_scope(self) -> bool:
@@ -236,8 +248,15 @@ class Expression:
     """Empty if it needs no node's events."""
     unnoticed: tuple[Unnoticed, ...] = ()
     sensitivities: tuple[Sensitivity, ...] = ()
-    is_strict: bool = False
-    """Whether its operator is `<` or `>`."""
+    operator: str = ""
+    """Empty unless it compares two values."""
+    bound: float | None = None
+    """Its right side, if that is a number without a unit."""
+
+    @property
+    def is_strict(self) -> bool:
+        """Whether its operator is `<` or `>`."""
+        return self.operator in _LIMITS
 
     def subjects_of(self, *functions: str) -> list[str]:
         """Return the subject of each term that has one of some functions. That of a total is empty."""
@@ -368,6 +387,7 @@ class _Operand:
     per_second: Callable[[Scope], Value] | None = None  # the getter for rate() of this value
     text: str = ""
     outage: Callable[[Scope], Longest] | None = None
+    call: Call = _NO_CALL
     function: str = ""
     subject: str = ""
     options: tuple[str, ...] = ()
@@ -401,6 +421,7 @@ class _Operand:
             self.recent_us,
             self.limit,
             None if self.wait_term is None else self.wait_term.chain,
+            self.call,
         )
 
 
@@ -409,7 +430,7 @@ _BRACKETS_MAX = 50
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>|in(?=\s))\s*")
 _WORD = re.compile(r"\s*(\$?[A-Za-z_][A-Za-z0-9_-]*|-?\d+(?:\.\d+)?)")
-_TERM = re.compile(r"\s*([a-z][a-z-]*(?:\([^()]*\))?)(?![\w(-])")
+_TERM = re.compile(r"\s*((?P<name>[a-z][a-z-]*)(?:\((?P<argument>[^()]*)\))?)(?![\w(-])")
 _DURATION = re.compile(rf"-?{DURATION.pattern}\b")
 _SIDE = re.compile(r"\.(?!size\b)([a-z][a-z0-9-]*)")
 
@@ -451,7 +472,8 @@ def parse_expression(text: str, vocabulary: Vocabulary) -> Expression:
     expression = _expression(text, [left, right], lambda scope: compare(left.value(scope), right.value(scope)))
     of_right = _sensitivity(right, left, lambda own, other: compare(other, own))
     sensitivities = *_sensitivity(left, right, compare), *of_right
-    return replace(expression, sensitivities=sensitivities, is_strict=operator[1] in _LIMITS)
+    bound = None if right.in_ms else right.constant
+    return replace(expression, sensitivities=sensitivities, operator=operator[1], bound=bound)
 
 
 def _sensitivity(part: _Operand, other: _Operand, compare: Callable[[Value, Value], bool]) -> Iterator[Sensitivity]:
@@ -668,7 +690,7 @@ class _Parser:
             self.position += len(".size")
             inner = part.value
             part.value = lambda scope: size_of(inner(scope))
-            part.is_number = True
+            part.is_number, part.call = True, _NO_CALL
         if not part.is_constant:
             part.text = self.text[start : self.position].strip()
         return part
@@ -676,9 +698,8 @@ class _Parser:
     def _primary(self) -> _Operand:
         if (term := _TERM.match(self.text, self.position)) and (extra := self.vocabulary.extra_values.get(term[1])):
             self.position = term.end()
-            return _Operand(
-                lambda scope: extra.read(), is_sampled=True, is_number=extra.is_number, in_ms=extra.is_duration
-            )
+            part = _Operand(lambda _: extra.read(), is_sampled=True, is_number=extra.is_number, in_ms=extra.is_duration)
+            return replace(part, call=Call(term["name"], term["argument"] or ""))
         match = _WORD.match(self.text, self.position)
         if match is None:
             left = self.text[self.position :].strip()
@@ -695,7 +716,10 @@ class _Parser:
             return _Operand(lambda scope: number, is_number=True, in_ms=duration is not None, constant=number)
         if word.startswith("$"):
             return self._variable(word[1:])
-        part = self._call(word) if self.text.startswith("(", self.position) else self._name(word)
+        if self.text.startswith("(", self.position):
+            part = self._call(word)
+        else:
+            part = replace(self._name(word), call=Call(word))
         return part if part.is_constant else replace(part, function=word)
 
     def _variable(self, name: str) -> _Operand:
@@ -745,6 +769,9 @@ class _Parser:
         argument = self._argument(function)
         if function == "view":
             return self._view(argument)
+        return replace(self._of_argument(function, argument), call=Call(function, argument))
+
+    def _of_argument(self, function: str, argument: str) -> _Operand:
         if function in PROGRAM_VALUES:
             return self._of_program(function, argument)
         if parse := {"metric": self._metric, "lag": self._lag, "outage": self._outage, "delay": self._delay}.get(
@@ -986,6 +1013,7 @@ class _Parser:
             rate,
             is_sampled=True,
             is_number=True,
+            call=Call(f"rate({inner.call.name})", inner.call.argument),
             subject=inner.subject,
             of_running_clients=True,
             needs_insight=inner.needs_insight,

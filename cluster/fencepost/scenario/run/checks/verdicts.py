@@ -27,7 +27,7 @@ from fencepost.scenario.run.checks.watches import StepTimes, Watch, current_valu
 NOT_READ_BACK = "not everything could be read back"
 NEEDS_READ_BACK = f"{NOT_READ_BACK}. To decide it, remove the cause that the check `recovered` reports"
 _CUT_SHORT = "the run ended before the deadline. Raise `duration`"
-CORRECT_STEP = "Correct the step, or mark it `optional`"
+_CORRECT_STEP = "Correct the step, or mark it `optional`"
 _RAISE_DURATION = "Raise `duration`"
 
 _TOLERANCE_US = 500_000
@@ -372,16 +372,22 @@ def checks_of_steps(missed: Sequence[str], idle: Sequence[str], unfinished: Sequ
     """
     checks = []
     if missed:
-        detail = f"without {', '.join(missed)}. {_RAISE_DURATION if unfinished else CORRECT_STEP}"
-        checks.append(CheckResult("steps", "finally", "every required step ran", "unknown", "holds", detail))
+        without = f"without {', '.join(missed)}"
+        finding = f"{without}. {_RAISE_DURATION}" if unfinished else without
+        checks.append(_of_steps("steps", "every required step ran", finding, needs_correction=not unfinished))
     problems = []
     if unfinished:
         problems.append(f"the duration is too short: at its end, {'; '.join(unfinished)}. {_RAISE_DURATION}")
     if idle:
-        problems.append(f"{'; '.join(idle)}. {CORRECT_STEP}")
-    if detail := ". Also, ".join(problems):
-        checks.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", detail))
+        problems.append("; ".join(idle))
+    if finding := ". Also, ".join(problems):
+        checks.append(_of_steps("faults", "every fault took effect", finding, needs_correction=bool(idle)))
     return checks
+
+
+def _of_steps(name: str, statement: str, finding: str, *, needs_correction: bool) -> CheckResult:
+    detail = f"{finding}. {_CORRECT_STEP}" if needs_correction else finding
+    return CheckResult(name, "finally", statement, "unknown", "holds", detail, missed_steps=finding)
 
 
 def _with_values(text: str, values: str) -> str:
