@@ -23,6 +23,7 @@ from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
 from fencepost.analysis.report.narration import timed_lines
 from fencepost.analysis.report.result import Anomaly, CheckResult, ProvenFact, RunResult
+from fencepost.analysis.report.run_command import RunCommand
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 from fencepost.analysis.verdicts import BY_NAME, FAIL, PASS, VerdictWords, worst
 from fencepost.analysis.wording import count, listed
@@ -161,19 +162,23 @@ def _note_lines(result: RunResult) -> Iterator[str]:
 
 def trace_command(result: RunResult) -> str:
     """Return the command that shows the messages of a simulated run's lost record, or an empty string."""
-    story = result.history
-    if not (result.lost and why_command(result)):
+    story, run = result.history, _harmful_simulation(result)
+    if run is None or not result.lost:
         return ""
-    arguments = result.replay.removeprefix("fencepost run ").replace(" --on sim ", " ")
     if story is None or not story.offsets:  # with acks=0, it may never have reached a log
-        return f"fencepost trace {arguments}"
-    return f"fencepost trace {arguments} --record {story.partition}@{story.offsets[0]}"
+        return run.line("trace")
+    return run.line("trace", "--record", f"{story.partition}@{story.offsets[0]}")
 
 
 def why_command(result: RunResult) -> str:
     """Return the command that tests the cause of a simulated run's harm, or an empty string."""
-    is_repeatable = result.target == "sim" and result.replay.startswith("fencepost run ")
-    return f"{result.replay.replace(' --on sim ', ' ')} --why" if is_repeatable and harm.has_harm(result) else ""
+    run = _harmful_simulation(result)
+    return "" if run is None else run.line("run", "--why")
+
+
+def _harmful_simulation(result: RunResult) -> RunCommand | None:
+    """Return the command of a run that did harm, if the simulator can repeat it exactly."""
+    return RunCommand.parse(result.replay) if result.target == "sim" and harm.has_harm(result) else None
 
 
 def _anomaly_lines(result: RunResult, accounts: Sequence[Account], verbose: bool) -> Iterator[str]:

@@ -8,6 +8,7 @@ from functools import cache, partial
 
 from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.incident import IncidentStory
+from fencepost.analysis.report.run_command import RunCommand
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.document import Document, changes_by_owner, read_document
 from fencepost.scenario.language.keys.lesson import FIX_VARIANT, METRIC_CHECK, Incident
@@ -55,11 +56,12 @@ def _story(incident: Incident, plan: Plan, result: RunResult) -> IncidentStory |
         return None
     has_own_fix = FIX_VARIANT in plan.scenario.variants and plan.variant is None
     name, picture = original.get("name", ""), incident.picture
-    replay = result.replay if has_own_fix else name and f"fencepost run {name} --seed {result.seed}"
+    of_original = RunCommand((name, "--seed", str(result.seed))) if name else None
+    run = RunCommand.parse(result.replay) if has_own_fix else of_original
     has_written_timing = result.target == "sim" and result.seed == written.scenario.seed
     return IncidentStory(
         (("Symptom", incident.symptom), cause, ("Fix", incident.fix)),
-        fix_command=replay and f"{replay.replace(' --on sim ', ' ')} --all-variants",
+        fix_command="" if run is None else run.line("run", "--all-variants"),
         fix_scenario=name,
         fix_settings=settings,
         picture=(picture.view, picture.focus, picture.at, picture.text) if picture and has_written_timing else None,
