@@ -131,12 +131,16 @@ _OPERATORS_MAX = 100
 _TERM = re.compile(r"(?P<dollar>\$)?(?P<name>[A-Za-z0-9_][A-Za-z0-9_.:-]*)\s*(?P<open>\()?")
 
 
+def near_miss(word: str, choices: Iterable[str]) -> str | None:
+    """Return the choice that a word probably misspells, if there is one."""
+    return next(iter(get_close_matches(word, list(choices), n=1)), None)
+
+
 def did_you_mean(word: str, choices: Iterable[str]) -> str:
     """Return `; did you mean leader?` for a near miss, or the list of choices when there are few, or nothing."""
     candidates = list(dict.fromkeys(choices))
-    near = get_close_matches(word, candidates, n=1)
-    if near:
-        return f"; did you mean {near[0]}?"
+    if (near := near_miss(word, candidates)) is not None:
+        return f"; did you mean {near}?"
     return f"; available: {', '.join(candidates)}" if 0 < len(candidates) <= 24 else ""
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from msgspec import Struct
 
-from fencepost.lab.selectors import did_you_mean
+from fencepost.lab.selectors import near_miss
 from fencepost.scenario.errors import ScenarioError
 
 _PACKAGE = Path(__file__).resolve().parents[1]
@@ -132,6 +132,6 @@ def known_scenario(name: str) -> KnownScenario:
             return scenario
     if _POSITION.fullmatch(name):
         raise ScenarioError([f"the course has no lesson or exercise {name}; `fencepost learn` lists them"])
-    hint = did_you_mean(name, (bundled.name for bundled in scenarios))
-    near = hint.removesuffix("?") if hint.startswith("; did") else "; `fencepost scenarios` lists them"
+    guess = near_miss(name, (bundled.name for bundled in scenarios))
+    near = f"; did you mean {guess}" if guess else "; `fencepost scenarios` lists them"
     raise ScenarioError([f"no scenario is called {name!r}{near}"])

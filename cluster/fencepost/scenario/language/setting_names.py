@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS
-from fencepost.lab.selectors import did_you_mean
+from fencepost.lab.selectors import near_miss
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.client_files.precedence import without_replaced
 from fencepost.scenario.language.document import Document, with_override
@@ -71,8 +71,9 @@ def setting_paths(scenario: Scenario) -> list[str]:
 
 def _unknown(name: str, paths: Sequence[str]) -> str:
     known_names = sorted({*_TOP_LEVEL_KEYS, *(part for path in paths for part in path.split("/"))})
-    hints = (did_you_mean(part, known_names) for part in name.split("/") if part not in known_names)
-    remedy = next((hint for hint in hints if hint.endswith("?")), ": write its whole path, such as clients/NAME/work")
+    guesses = (near_miss(part, known_names) for part in name.split("/") if part not in known_names)
+    guess = next(filter(None, guesses), None)
+    remedy = f"; did you mean {guess}?" if guess else ": write its whole path, such as clients/NAME/work"
     return f"the scenario has no setting {name!r}{remedy}"
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outcomes.scope import CheckScope
 from fencepost.lab.quantities import parse_duration_us
-from fencepost.lab.selectors import SelectorError, did_you_mean
+from fencepost.lab.selectors import SelectorError, near_miss
 from fencepost.scenario.language.conditions.expressions import Expression
 from fencepost.scenario.language.keys.field_types import VerdictWord
 from fencepost.scenario.language.keys.scenario import Check
@@ -79,6 +79,6 @@ def _condition(text: str, steps: StepPlanner) -> Expression:
     try:
         return steps.expression(text, at_end=True)
     except SelectorError as error:
-        if " " not in text and "(" not in text and (hint := did_you_mean(text, INVARIANTS)).startswith("; did"):
-            raise SelectorError(f"unknown invariant {text!r}{hint}") from None
+        if " " not in text and "(" not in text and (guess := near_miss(text, INVARIANTS)):
+            raise SelectorError(f"unknown invariant {text!r}; did you mean {guess}?") from None
         raise SelectorError(str(error)) from None
