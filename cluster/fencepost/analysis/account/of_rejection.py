@@ -135,7 +135,10 @@ def _of_pending_offsets(partition: Partition, now: Now, error: _Error) -> Reason
 
 
 def _of_sequence(partition: Partition, now: Now, error: _Error) -> Reason | None:
-    """A leader that has no batch of a producer accepts any sequence number, and then never a lower one."""
+    """Return the reason if the leader rejects a batch because it has appended a later one of the same producer.
+
+    A leader that has no batch of a producer accepts any sequence number, and then never a lower one.
+    """
     run, client = partition.run, error.event.client
 
     def own_batches(kind: type[TraceEvent]) -> Iterator[Traced[Any]]:

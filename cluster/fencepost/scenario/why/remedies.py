@@ -146,10 +146,11 @@ def _more_replicas(plan: Plan) -> Edits:
 
 
 def _fitting_replication_factors(plan: Plan) -> Edits:
-    """Lower them together, because a client may need several topics. Their minimum ISRs follow."""
+    """Lower each replication factor and minimum ISR to the number of brokers. A client may need several to fit."""
     brokers, configs = sum(not broker.joins_later for broker in plan.cluster.brokers), broker_configs(plan)
-    needed = needed_internal_topics(plan)
-    names = [*(REPLICATION_FACTORS[topic] for topic in needed), "default.replication.factor", *needed.values()]
+    min_isr_by_topic = needed_internal_topics(plan)
+    factors = [REPLICATION_FACTORS[topic] for topic in min_isr_by_topic]
+    names = [*factors, "default.replication.factor", *min_isr_by_topic.values()]
     return {("cluster", "config", name): brokers for name in names if configs.integer(name) > brokers}
 
 

@@ -181,13 +181,20 @@ def _with_service(draft: ExperimentDraft, source: str, target: str) -> Experimen
 
 def _with_failures(draft: ExperimentDraft, *, is_wanted: bool) -> ExperimentDraft:
     """Add or remove the standard failures. They run with all of the scenario's own variants."""
-    draft = draft.changed(changes=tuple(filterfalse(sets_failures, draft.source.changes)))
-    if is_wanted:
-        draft = without_chosen_variant(draft)
-    if is_wanted != (FAILURES in draft.written):
-        draft = draft.changed(changes=(*draft.source.changes, f"{FAILURES}={'all' if is_wanted else _DEFAULT}"))
-    is_default = draft.source.seeds in (1, FAILURE_SEEDS)
-    return draft.changed(seeds=None) if is_default else draft
+    unset = draft.changed(changes=tuple(filterfalse(sets_failures, draft.source.changes)))
+    edited = _with_some_failures(without_chosen_variant(unset)) if is_wanted else _without_failures(unset)
+    has_default_seeds = edited.source.seeds in (1, FAILURE_SEEDS)
+    return edited.changed(seeds=None) if has_default_seeds else edited
+
+
+def _with_some_failures(draft: ExperimentDraft) -> ExperimentDraft:
+    """Keep the failures that the file has, or else add all."""
+    return draft if FAILURES in draft.written else draft.changed(changes=(*draft.source.changes, f"{FAILURES}=all"))
+
+
+def _without_failures(draft: ExperimentDraft) -> ExperimentDraft:
+    removal = f"{FAILURES}={_DEFAULT}"
+    return draft.changed(changes=(*draft.source.changes, removal)) if FAILURES in draft.written else draft
 
 
 def _with_check(draft: ExperimentDraft, check: Document) -> ExperimentDraft:

@@ -178,7 +178,9 @@ class _Generator:
         if started_clients(self._plan):  # a seed may delay that step more than the failure
             started_us += self._jitter_us
         joined_us = startup_end_us(self._plan)
-        return started_us + (joined_us + _FIRST_COMMIT_US if joined_us else _AT_US)
+        has_new_group = joined_us > 0
+        warm_up_us = joined_us + _FIRST_COMMIT_US if has_new_group else _AT_US
+        return started_us + warm_up_us
 
     def require_started_clients(self) -> None:
         """Raise ScenarioError if a limit might hold only because a client starts after the failure."""

@@ -130,10 +130,15 @@ def _drawn_delays_us(plan: Plan, seed: int) -> dict[str, int]:
     if plan.scenario.step_jitter:
         return _delays_us(plan, lambda step: Random(f"{seed}/step-jitter/{step}").random())
     is_varied = plan.scenario.step_times and seed != plan.scenario.seed
-    if not (is_varied and (delay_max_us := common_delay_max_us(plan))):
+    return _common_delays_us(plan, seed) if is_varied else {}
+
+
+def _common_delays_us(plan: Plan, seed: int) -> dict[str, int]:
+    """Give one delay to all timed steps, except those at 0s, which set up the run."""
+    if not (delay_max_us := common_delay_max_us(plan)):
         return {}
     delay_us = Random(f"{seed}/step-times").randint(0, delay_max_us)
-    return {step: delay_us if time_us else 0 for step, time_us in _timed_steps(plan).items()}
+    return dict.fromkeys(_timed_steps(plan), 0) | dict.fromkeys(movable_steps(plan), delay_us)
 
 
 def _timed_steps(plan: Plan) -> dict[str, int]:

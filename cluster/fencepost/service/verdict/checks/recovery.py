@@ -140,7 +140,8 @@ def _recoveries(recording: Recording, assessment: Assessment) -> Iterator[Recove
         if change_us in signals:
             earlier = [fault for fault in active if fault.start_us < change_us]
             may_be_held_up = any(was_blocked or fault.affects_traffic for fault in earlier)
-            shutdown = _counted_part(signals[change_us], assessment, next_us, is_excused=may_be_held_up)
+            whole = signals[change_us]._replace(end_us=min(signals[change_us].end_us, next_us))
+            shutdown = _without_length(whole) if may_be_held_up else _unproductive_part(whole, assessment, next_us)
         was_blocked = not is_finished
 
 
@@ -150,11 +151,14 @@ def _through_shutdown(fault: InjectedFault, signals: Mapping[int, Shutdown]) -> 
     return fault._replace(end_us=signals[fault.start_us].end_us) if is_restart else fault
 
 
-def _counted_part(shutdown: Shutdown, assessment: Assessment, next_us: int, *, is_excused: bool) -> Shutdown:
+def _without_length(shutdown: Shutdown) -> Shutdown:
+    """Return a shutdown that adds no time to a recovery. Its SIGKILL may still explain a later wait."""
+    return shutdown._replace(start_us=shutdown.end_us)
+
+
+def _unproductive_part(shutdown: Shutdown, assessment: Assessment, next_us: int) -> Shutdown:
     """Return the end of a shutdown, in which no instance processed new input. `next_us` is the next change."""
-    end_us = min(shutdown.end_us, next_us)
-    start_us = end_us if is_excused else _working_until_us(assessment, shutdown.start_us, end_us, next_us)
-    return shutdown._replace(start_us=start_us, end_us=end_us)
+    return shutdown._replace(start_us=_working_until_us(assessment, shutdown.start_us, shutdown.end_us, next_us))
 
 
 def _working_until_us(assessment: Assessment, start_us: int, end_us: int, deadline_us: int) -> int:
