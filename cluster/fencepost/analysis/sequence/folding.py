@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
 from fencepost.analysis.outages.outage import duration_text
-from fencepost.analysis.sequence.rows import SequenceRow, outcome_text
+from fencepost.analysis.sequence.rows import SequenceRow
 from fencepost.analysis.wording import count, listed
 from fencepost.base.ids import is_internal_partition, is_internal_topic
 from fencepost.base.plain_text import shown
@@ -182,7 +182,7 @@ def _retry_key(row: SequenceRow) -> Hashable:
     if (message := row.message) is not None:
         if message.outcome != DELIVERED or message.field("throttle_time_ms"):
             return _exchange(message)
-        return _exchange(message), row.text.removesuffix(outcome_text(message))
+        return _exchange(message), row.label
     assert row.event is not None
     if isinstance(event := row.event.event, GroupStateChanged):
         return event.group, event.state, len(event.members)

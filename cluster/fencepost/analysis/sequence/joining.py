@@ -123,12 +123,12 @@ def _likeness(row: SequenceRow) -> Hashable:
         return _predicate(row)
     if row.message.is_response:
         return row.message.target, row.text
-    return row.message.source, row.text.removesuffix(outcome_text(row.message))
+    return row.message.source, row.label
 
 
 def _one_row(group: list[SequenceRow]) -> SequenceRow:
     first, *others = group
-    text = first.text
+    text, label = first.text, first.label
     if others and first.message is None:
         text = f"each of {listed(sorted(row.lanes[0] for row in group))} {_predicate(first)}"
     elif others and first.message is not None and not first.message.is_response:
@@ -136,6 +136,6 @@ def _one_row(group: list[SequenceRow]) -> SequenceRow:
         for row in group:
             if row.message and (outcome := outcome_text(row.message).strip(" ()")):
                 targets.setdefault(outcome, []).append(row.message.target)
-        text = text.removesuffix(outcome_text(first.message))
-        text += "".join(f" (to {listed(sorted(names))}: {outcome})" for outcome, names in targets.items())
-    return replace(first, text=text, joined=tuple(others))
+        outcomes = "".join(f" (to {listed(sorted(names))}: {outcome})" for outcome, names in targets.items())
+        text = label = first.label + outcomes
+    return replace(first, text=text, label=label, joined=tuple(others))

@@ -35,6 +35,8 @@ class SequenceRow:
     event: Traced | None = None
     joined: tuple[SequenceRow, ...] = ()
     """The rows of other nodes that are drawn in this one, such as the rest of a broadcast."""
+    label: str = ""
+    """A message's text without its outcome."""
 
 
 def rows_of(conversation: Conversation, episode: Episode, query: Query) -> Iterator[SequenceRow]:
@@ -79,9 +81,11 @@ def _message_row(conversation: Conversation, message: CapturedMessage, partition
         text = f"{message.api}  {content}"
     else:
         text = f"{message.api} → {content}" if content else f"{message.api} response"
-    text = shown(text.rstrip()) + shown(outcome_text(message))
+    label = shown(text.rstrip())
+    text = label + shown(outcome_text(message))
     tone = "" if message.outcome == DELIVERED else "bad"
-    return SequenceRow(conversation.seconds(message.time_us), text, (message.source, message.target), tone, message)
+    lanes = message.source, message.target
+    return SequenceRow(conversation.seconds(message.time_us), text, lanes, tone, message, label=label)
 
 
 def outcome_text(message: CapturedMessage) -> str:
