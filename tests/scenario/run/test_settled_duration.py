@@ -73,6 +73,12 @@ def test_backlog_that_shrinks_slowly_after_a_stall_has_a_bound():
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize(("rate", "verdict"), [("1/s", "different"), ("0.3/s", "as-expected")])
+def test_run_waits_until_a_slow_member_has_run_out_of_records(rate, verdict):
+    assert result_of(clients={"shop": {"rate": rate}, "worker": {"work": "5s"}}).verdict == verdict
+
+
+@pytest.mark.thorough
 def test_backlog_that_grows_until_a_count_ends_has_a_bound():
     result = result_of(clients={"shop": {"count": 200}, "worker": {"instances": None, "work": "1s"}})
     assert result.verdict == "as-expected" and result.acked == 200

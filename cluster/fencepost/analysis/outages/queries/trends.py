@@ -11,7 +11,7 @@ from itertools import pairwise
 from statistics import fmean
 from typing import Literal, NamedTuple
 
-from fencepost.analysis.outages.tracking.reader import Reader
+from fencepost.analysis.outages.tracking.reader import Progress, Reader
 from fencepost.base.units import US_PER_SECOND
 
 Trend = Literal["unknown", "steady", "growing", "stuck"]
@@ -82,6 +82,16 @@ def may_be_saturated(reader: Reader, member: str, work_us: int, now_us: int) -> 
     return _is_busy(reader, member, work_us, now_us, span_us=max(_RECENT_US, _RECENT_RECORDS * work_us), share=0.5)
 
 
+def has_yet_to_idle(reader: Reader, member: str, work_us: int, now_us: int, *, since_us: int) -> bool:
+    """Whether a member is at work, has not run out of records since a time, and is too slow for `may_be_saturated`."""
+    if _RECENT_RECORDS * work_us <= _RECENT_US:
+        return False
+    progress = reader.progress.get(member) or Progress()
+    own = (key for key, position in reader.positions.items() if position.owner in (member, ""))
+    is_at_work = any(reader.lag(key, now_us, 0) for key in own)
+    return is_at_work and not _has_idled(progress, first=bisect_left(progress.times_us, since_us) + 1)
+
+
 def is_saturated(reader: Reader, member: str, work_us: int, now_us: int) -> bool:
     """Whether a member did little but work during the windows of a trend, so that no stall explains that trend."""
     return _is_busy(reader, member, work_us, now_us, span_us=TREND_US, share=0.9)
@@ -92,7 +102,11 @@ def _is_busy(reader: Reader, member: str, work_us: int, now_us: int, *, span_us:
         return False
     progress = reader.progress[member]
     first = max(1, bisect_left(progress.times_us, now_us - span_us))
-    recent = range(first, len(progress.times_us))
-    has_idled = any(progress.ready_us[index] >= progress.times_us[index - 1] for index in recent)
     observed_us = min(span_us, now_us - progress.times_us[0])
-    return len(recent) * work_us >= share * observed_us and not has_idled
+    return (len(progress.times_us) - first) * work_us >= share * observed_us and not _has_idled(progress, first)
+
+
+def _has_idled(progress: Progress, first: int) -> bool:
+    """Whether a member had to wait for one of its records, from the one with index `first`."""
+    indexes = range(first, len(progress.times_us))
+    return any(progress.ready_us[index] >= progress.times_us[index - 1] for index in indexes)

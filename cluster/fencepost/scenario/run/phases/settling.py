@@ -17,6 +17,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 
 from fencepost.analysis.cluster import unnoticed
 from fencepost.analysis.outages.periods import Period
@@ -26,6 +27,7 @@ from fencepost.analysis.outages.queries.trends import (
     WINDOW_US,
     BacklogHistory,
     Sample,
+    has_yet_to_idle,
     is_saturated,
     may_be_saturated,
 )
@@ -70,6 +72,8 @@ class Settling:
         self._origin_us = self._now_us = target.now_us()
         self._changed_us = self._origin_us + max((client.starts for client in plan.clients.values()), default=0)
         """When a step was last in progress, or the last client starts."""
+        self._steady_since_us = self._changed_us
+        """Since when nothing but the backlogs has changed."""
         self._controller: tuple[str | None, int] = (None, 0)
         """The active controller, and since when."""
         self._coordinators: dict[str, str | None] = {}
@@ -94,11 +98,12 @@ class Settling:
                 self._changed_us = max(self._changed_us, self._now_us)
                 self._evaluation.timers.begin()
             if self._now_us <= self._changed_us:
-                unsettled_us = self._now_us
+                unsettled_us = self._steady_since_us = self._now_us
                 continue
             behind = self._sample_backlogs()
             endless = {client: wait for client, wait in endless.items() if client in behind}
             if is_changing := self._is_changing():
+                self._steady_since_us = self._now_us
                 for history in self._histories.values():
                     history.restart_trend()
             if is_changing or self._awaits_backlogs(behind, endless):
@@ -241,7 +246,8 @@ class Settling:
         now_us = self._now_us
         if isinstance(client, Reader):
             waiting = self._outages.waiting_for(client, now_us)
-            is_behind = waiting.is_overdue or bool(self._members_that(may_be_saturated, client))
+            may_be_busy = (may_be_saturated, partial(has_yet_to_idle, since_us=self._steady_since_us))
+            is_behind = waiting.is_overdue or any(self._members_that(is_busy, client) for is_busy in may_be_busy)
             return Sample(now_us, waiting.count, waiting.longest_us, _finished(client)), is_behind
         waits = client.current(now_us) if client.client.pending or client.unsent.has_more else []
         age_us = max((now_us - wait.began_us for wait in waits), default=0)
