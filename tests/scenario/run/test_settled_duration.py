@@ -79,6 +79,12 @@ def test_run_waits_until_a_slow_member_has_run_out_of_records(rate, verdict):
 
 
 @pytest.mark.thorough
+def test_backlog_that_grows_by_a_record_in_minutes_is_no_pass():
+    result = result_of(clients={"shop": {"rate": "0.1/s"}, "worker": {"work": "11s", "instances": None}})
+    assert result.verdict in ("different", "inconclusive")
+
+
+@pytest.mark.thorough
 def test_backlog_that_grows_until_a_count_ends_has_a_bound():
     result = result_of(clients={"shop": {"count": 200}, "worker": {"instances": None, "work": "1s"}})
     assert result.verdict == "as-expected" and result.acked == 200

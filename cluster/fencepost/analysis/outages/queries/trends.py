@@ -97,6 +97,17 @@ def is_saturated(reader: Reader, member: str, work_us: int, now_us: int) -> bool
     return _is_busy(reader, member, work_us, now_us, span_us=TREND_US, share=0.9)
 
 
+def is_falling_behind(reader: Reader, member: str, work_us: int, now_us: int) -> bool:
+    """Whether a saturated member's records wait ever longer. A slow member's samples vary too much to show that."""
+    if not is_saturated(reader, member, work_us, now_us):
+        return False
+    progress = reader.progress[member]
+    indexes = range(bisect_left(progress.times_us, now_us - 2 * TREND_US), len(progress.times_us))
+    waits_us = [progress.times_us[index] - progress.ready_us[index] for index in indexes]
+    half = len(waits_us) // 2
+    return half == 0 or fmean(waits_us[half:]) > fmean(waits_us[:half]) + _SAME_AGE_US
+
+
 def _is_busy(reader: Reader, member: str, work_us: int, now_us: int, *, span_us: int, share: float) -> bool:
     if not work_us or member not in reader.progress:
         return False

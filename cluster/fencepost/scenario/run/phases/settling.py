@@ -28,6 +28,7 @@ from fencepost.analysis.outages.queries.trends import (
     BacklogHistory,
     Sample,
     has_yet_to_idle,
+    is_falling_behind,
     is_saturated,
     may_be_saturated,
 )
@@ -279,7 +280,7 @@ class Settling:
             may_be_endless = trend == "stuck" or (trend == "growing" and has_lasting_input)
             if may_be_endless and (wait := self._without_bound(client, is_stuck=trend == "stuck")):
                 endless[client] = wait
-            elif trend != "steady":
+            elif trend != "steady" or (isinstance(client, Reader) and self._members_that(is_falling_behind, client)):
                 is_open = True
         return is_open
 
