@@ -85,6 +85,13 @@ def test_backlog_that_grows_by_a_record_in_minutes_is_no_pass():
 
 
 @pytest.mark.thorough
+def test_steps_that_take_longer_than_the_limit_are_completed(monkeypatch):
+    monkeypatch.setattr(planning, "SETTLING_US_MAX", 20_000_000)
+    result = result_of(steps=[{"at": "2s", "every": {"period": "30s", "count": 2}, "stop": "worker-1", "for": "25s"}])
+    assert result.verdict == "as-expected" and result.healing_s > 57
+
+
+@pytest.mark.thorough
 def test_backlog_that_grows_until_a_count_ends_has_a_bound():
     result = result_of(clients={"shop": {"count": 200}, "worker": {"instances": None, "work": "1s"}})
     assert result.verdict == "as-expected" and result.acked == 200

@@ -94,6 +94,12 @@ class PlannedStep:
     fires_on_timeout: bool = False
 
     @property
+    def length_max_us(self) -> int:
+        """The longest that it states for its condition, its counted repetitions and its fault."""
+        repeats_us = (self.every.count or 0) * self.every.period_us if self.every else 0
+        return (self.timeout_us if self.when else 0) + repeats_us + (self.lasts_us or 0)
+
+    @property
     def ends_by_itself(self) -> bool:
         """Whether it ends without another step or the final healing."""
         return self.lasts_us is not None or isinstance(self.action, OperationAction)
@@ -178,6 +184,7 @@ class Plan:
             return self.scenario.duration
         starts_us = [*(step.at_us or 0 for step in self.steps), *(client.starts for client in self.clients.values())]
         delays_us = [step.after.plus_us for step in self.steps if step.after]
+        delays_us += [step.length_max_us for step in self.steps]
         scopes_us = [moment.plus_us + (check.within_us or 0) for check in self.checks for moment in check.moments]
         return max(starts_us, default=0) + sum(delays_us) + max(scopes_us, default=0) + SETTLING_US_MAX
 
