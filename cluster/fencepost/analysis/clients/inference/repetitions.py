@@ -86,7 +86,9 @@ class Repetitions:
         if original.event.acks == 0:  # its send ended once it was written, so nothing retried it
             return False
         # After a fault or a throttle, a broker can read a request long after the client has given up on its connection.
-        may_be_delayed = copy.connection.opened_us <= ended_us or self.had_fault(copy, since_us=original.created_us)
+        # A fault that began after the send had ended cannot have delayed that connection.
+        had_fault_while_pending = self._had_fault_between(copy, original.created_us, ended_us)
+        may_be_delayed = copy.connection.opened_us <= ended_us or had_fault_while_pending
         return copy.connection is not original.connection and may_be_delayed
 
     def is_late_retry_by_workload(
@@ -131,8 +133,11 @@ class Repetitions:
 
     def had_fault(self, batch: LedgerBatch, since_us: int) -> bool:
         """Whether a fault that a batch's client survived was active between a time and the batch's append."""
+        return self._had_fault_between(batch, since_us, batch.appended_us)
+
+    def _had_fault_between(self, batch: LedgerBatch, since_us: int, until_us: int) -> bool:
         return any(
-            step.fired_us <= batch.appended_us and (step.ended_us is None or step.ended_us >= since_us)
+            step.fired_us <= until_us and (step.ended_us is None or step.ended_us >= since_us)
             for step in self._faults()
             if not self._terminates_client(step, batch)
         )
