@@ -1,4 +1,4 @@
-"""The saved runs in the released samples of formats 3 to 15 open whole. `test_page_server` has those of 1 and 2."""
+"""The saved runs in the released samples of formats 3 to 16 open whole. `test_page_server` has those of 1 and 2."""
 
 import json
 import tarfile
@@ -16,7 +16,7 @@ from fencepost.ui.runs.saved_results import saved_comparison
 RELEASED = Path(__file__).parents[1] / "server" / "storage" / "released"
 RELEASES = [
     "16bf350", "7aba530", "3186b33", "1a96a38", "00c8ffe", "cdb1db7", "cd0b485", "d446b7c", "8304bc0", "c09599d",
-    "0555ec8", "afa732f", "133bb43",
+    "0555ec8", "afa732f", "133bb43", "08fb34b",
 ]  # fmt: skip
 
 

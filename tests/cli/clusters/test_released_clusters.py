@@ -76,6 +76,7 @@ def consume(servers, partitions, isolation):
         ("0555ec8", 329),
         ("afa732f", 329),
         ("133bb43", 329),
+        ("08fb34b", 329),
     ],
 )
 def test_released_cluster_serves_all_records_and_group_offsets(release, count, tmp_path):
