@@ -11,7 +11,7 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS
 from fencepost.scenario.language.keys.scenario import check_schema
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.planning.planner import make_plan, standard_failures, with_failures
+from fencepost.scenario.language.planning.planner import make_plans, standard_failures, with_failures
 from fencepost.scenario.language.planning.standard_failures import FailureCase
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.study.variations import Variation
@@ -65,7 +65,7 @@ def choose_failures(
         raise ScenarioError(
             [f"the scenario has no case of {variant}: {left_out.get(variant or '', '`failures` omits it')}"]
         )
-    plans = [make_plan(document, name, overrides) for name in (*(case.name for case in cases), *own)]
+    plans = make_plans(document, [*(case.name for case in cases), *own], overrides)
     by_name = {case.name: case for case in cases}
     _require_same_cases(document, overrides, plans[0], variations)
     if variant is None and failures.is_all:
@@ -87,7 +87,7 @@ def plans_to_validate(document: Document) -> tuple[list[Plan], list[str]]:
     """
     cases = {case.kind: case.name for case in standard_failures(document).cases}
     names = [None, *cases.values(), *check_schema(document).variants]
-    return [make_plan(document, name) for name in dict.fromkeys(names)], list(cases)
+    return make_plans(document, list(dict.fromkeys(names))), list(cases)
 
 
 def _waits_for_internals(plan: Plan) -> bool:

@@ -69,10 +69,18 @@ PARTITION_COUNTS = {
 
 def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
     """Patch a document with a variant and overrides, and validate it. Raises ScenarioError."""
+    (plan,) = make_plans(document, [variant], overrides)
+    return plan
+
+
+def make_plans(document: Document, variants: Sequence[str | None], overrides: tuple[str, ...] = ()) -> list[Plan]:
+    """Return the plan of each variant. The cases of `failures` are generated once for all. Raises ScenarioError."""
     document = with_default_ids(document)
-    if has_failures(document, overrides):
-        return _plan_with_failures(document, variant, overrides)
-    return _variant_plan(document, variant, overrides)
+    if not has_failures(document, overrides):
+        return [_variant_plan(document, variant, overrides) for variant in variants]
+    changed, _ = with_early_overrides(document, overrides)
+    failures = standard_failures(changed)
+    return [_plan_with_failures(document, variant, overrides, failures) for variant in variants]
 
 
 def _variant_plan(document: Document, variant: str | None, overrides: tuple[str, ...]) -> Plan:
@@ -118,10 +126,11 @@ def has_failures(document: Document, overrides: tuple[str, ...]) -> bool:
     return FAILURES in document or any(sets_failures(override) for override in overrides)
 
 
-def _plan_with_failures(document: Document, variant: str | None, overrides: tuple[str, ...]) -> Plan:
+def _plan_with_failures(
+    document: Document, variant: str | None, overrides: tuple[str, ...], failures: StandardFailures
+) -> Plan:
     """Plan a case of the standard failures, the baseline, or one of the scenario's own variants."""
     changed, later = with_early_overrides(document, overrides)
-    failures = standard_failures(changed)
     variants = _variants_with(failures.cases, changed)
     cases = [*failures.cases, *failures.spare_cases]
     if overrides and variant not in (None, *variants, *(case.name for case in cases)):
@@ -167,7 +176,7 @@ def _variants_with(cases: Sequence[FailureCase], document: Document) -> Document
 def make_all_plans(document: Document, overrides: tuple[str, ...] = ()) -> tuple[Plan, ...]:
     """Return the plans of the base scenario and of every variant, so that all of them are validated."""
     variants = check_schema(with_failures(document, overrides)).variants
-    return (make_plan(document, None, overrides), *(make_plan(document, name, overrides) for name in variants))
+    return tuple(make_plans(document, [None, *variants], overrides))
 
 
 def check_lesson(plan: Plan) -> None:
