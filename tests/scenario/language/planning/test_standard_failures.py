@@ -49,6 +49,22 @@ def test_every_kind_has_valid_cases_named_after_it_without_optional_steps():
     assert baseline.steps == ()
 
 
+@pytest.mark.parametrize(
+    ("kind", "session_ms", "is_aimed"),
+    [
+        ("consumer-pause", 7000, True),
+        ("consumer-pause", 9000, False),
+        ("consumer-crash", 7000, False),
+        ("client-cut", 12000, True),
+        ("client-cut", 10000, False),
+    ],
+)
+def test_silence_just_below_a_session_begins_with_a_heartbeat(kind, session_ms, is_aimed):
+    document = example(failures=[kind], clients={"worker": {"config": {"session.timeout.ms": session_ms}}})
+    first = standard_failures(document).cases[0].patch["steps"]["failure"]
+    assert (first.get("after") == "heartbeat-due.end") == is_aimed
+
+
 def test_thirty_like_brokers_add_no_cases():
     brokers = [{"id": f"b{number + 1}", "rack": "abc"[number % 3]} for number in range(30)]
     assert names(example(cluster={"brokers": brokers})) == names(EXAMPLE)

@@ -215,14 +215,19 @@ def _check_configs(client: Client) -> None:
             raise ValueError(f"config/{stated}: {value!r}: {problem}")
     if client.library == "librdkafka":
         _check_librdkafka_configs(client)
-    heartbeat = int(client.merged_config.get("heartbeat.interval.ms", 3_000))
-    session = int(client.merged_config.get("session.timeout.ms", _SESSION_TIMEOUT_MS[client.library]))
+    heartbeat, session = heartbeat_and_session_ms(client)
     if client.group is not None and heartbeat >= session:
         raise ValueError(f"config/heartbeat.interval.ms: {heartbeat} must be less than session.timeout.ms, {session}")
     if client.writes and client.transact is None and client.is_idempotent and client.acks != "all":
         raise ValueError(f"{'transactional-id' if client.is_transactional else 'enable.idempotence'} needs acks: all")
     if client.library == "java":
         _check_java_configs(client)
+
+
+def heartbeat_and_session_ms(client: Client) -> tuple[int, int]:
+    """Return the heartbeat interval and the session timeout that a client has as a classic member."""
+    heartbeat_ms = int(client.merged_config.get("heartbeat.interval.ms", 3_000))
+    return heartbeat_ms, int(client.merged_config.get("session.timeout.ms", _SESSION_TIMEOUT_MS[client.library]))
 
 
 def _check_librdkafka_configs(client: Client) -> None:

@@ -19,6 +19,7 @@ _RESERVED_STEPS = (
     "lost-clients",
     "input-waits",
     "clients-ready",
+    "heartbeat-due",
     "slow-work",
     "usual-work",
     "stated-duration",

@@ -5,10 +5,12 @@ The windows follow from the clients' settings alone, so that a design without on
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from fencepost.base.config.configs import Configs
 from fencepost.lab.argument_text import as_argument
+from fencepost.scenario.language.keys.client_configs import heartbeat_and_session_ms
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import value_in_effect
 from fencepost.scenario.language.planning import failure_targets as targets
@@ -16,6 +18,8 @@ from fencepost.scenario.language.planning.failure_targets import Target, Zone
 from fencepost.scenario.language.planning.plan import Plan
 
 _AUTO_COMMIT_MS = 5000
+_LATE_HEARTBEAT_MS = 1000
+"""How late a heartbeat may be, as when the member must first connect again."""
 
 
 class Window(NamedTuple):
@@ -40,6 +44,23 @@ def of_member(plan: Plan, name: str, *, is_crash: bool) -> Iterator[Window]:
         yield _after_early_commit(name, client)
     elif client.group is not None and client.work:
         yield Window("at-work", f"commit-lag({name}) > 0")
+
+
+def racing_members(plan: Plan, names: Iterable[str], silence_us: int) -> list[str]:
+    """Return the members whose session outlasts a silence only if it begins soon after a heartbeat."""
+    configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
+
+    def is_racing(client: Client) -> bool:
+        if client.share_group is not None or client.has_member_epochs:
+            prefix = "group.consumer" if client.share_group is None else "group.share"
+            heartbeat_ms = configs.integer(f"{prefix}.heartbeat.interval.ms")
+            session_ms = configs.integer(f"{prefix}.session.timeout.ms")
+        else:
+            heartbeat_ms, session_ms = heartbeat_and_session_ms(client)
+        spare_ms = session_ms - silence_us / 1000
+        return 0 < spare_ms < heartbeat_ms + _LATE_HEARTBEAT_MS
+
+    return [name for name in names if is_racing(plan.clients[name])]
 
 
 def _commits_early(member: Client) -> bool:

@@ -43,6 +43,7 @@ _JITTER_US = 3 * US_PER_SECOND
 _FIRST_COMMIT_US = 5 * US_PER_SECOND
 _KUBERNETES_SHARE = 0.25
 _WINDOW_WAIT_US = 10 * US_PER_SECOND
+_HEARTBEAT_APIS = ["Heartbeat", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat"]
 _ALL_LINKS = "brokers -> brokers"
 _EVERY_CASE = {"timer-phases": "varied", "overtime": True}
 
@@ -99,6 +100,8 @@ class _Failure:
     """The copier whose output alone lags, on the link `stalled`."""
     stalled: str = _ALL_LINKS
     window: Window | None = None
+    racing_member: str = ""
+    """A member whose session expires only if the failure comes as its heartbeat is due. The failure waits for that."""
 
     def within(self, window: Window) -> _Failure:
         """Return the same failure, which waits for a window."""
@@ -232,7 +235,7 @@ class _Generator:
         """Return the cases of a kind that applies."""
         if kind == NO_FAILURE:
             return [self._without_failure()]
-        failures = list(self._failures(kind))
+        failures = [self._with_racing_member(kind, failure) for failure in self._failures(kind)]
         if KINDS[kind].has_lagging_cases:
             failures += list(self._lagging(kind, failures))
         is_brief = imported_cases.asks_only_for_findings(self._plan, kind)
@@ -242,6 +245,16 @@ class _Generator:
         if is_brief and KINDS[kind].victim == "disk":  # no source says which replicas a real disk has, so one suffices
             return [case for case in cases if imported_cases.is_reported(self._plan, case.name)] or cases
         return cases
+
+    def _with_racing_member(self, kind: StandardKind, failure: _Failure) -> _Failure:
+        """Three seeds would often miss the phase of a heartbeat at which a silence outlasts a session."""
+        silent: list[str] = []
+        if KINDS[kind].victim == "all-clients":
+            silent = [target.name for target in targets.member_targets(self._plan)]
+        elif KINDS[kind].victim == "member" and KINDS[kind].verb == "pause":
+            silent = [failure.target]
+        racing = windows.racing_members(self._plan, silent, failure.lasts_us)
+        return replace(failure, racing_member=racing[0]) if racing else failure
 
     def _aimed(self, kind: StandardKind) -> Iterator[_Failure]:
         plan, verb = self._plan, KINDS[kind].verb
@@ -367,6 +380,8 @@ class _Generator:
             steps[:0] = self._lag_steps(failure, at_us)
         if failure.window is not None:
             steps[:1] = self._window_steps(failure.action, failure.window, at_us)
+        if failure.racing_member:
+            steps[:1] = _heartbeat_steps(failure, at_us)
         sparse = {} if failure.window else self._sparse
         steps += (_first_records(name, records, steps[0]["id"]) for name, records in sparse.items())
         steps = imported_cases.with_erased_storage(self._plan, steps)
@@ -464,6 +479,13 @@ class _Generator:
                 )
         if problems:
             raise ScenarioError(problems)
+
+
+def _heartbeat_steps(failure: _Failure, at_us: int) -> list[Step]:
+    """Return the steps of a failure that begins as a member sends a heartbeat, which arrives only after it."""
+    delay = {"apis": _HEARTBEAT_APIS, "latency": time_text(failure.lasts_us), "count": 1}
+    due = {"id": "heartbeat-due", "at": time_text(at_us), "slow": f"{failure.racing_member} -> brokers", **delay}
+    return [due, {"id": FAILURE_STEP, "after": "heartbeat-due.end", **failure.action}]
 
 
 def _first_records(producer: str, records: int, after: str) -> Step:
