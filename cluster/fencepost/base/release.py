@@ -1,3 +1,3 @@
 """Fencepost's version. Nodes and watchers compare it, and may not import the public package."""
 
-__version__ = "0.14.0"
+__version__ = "0.15.0"

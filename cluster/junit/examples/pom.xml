@@ -28,7 +28,7 @@
     <dependency>
       <groupId>fencepost</groupId>
       <artifactId>fencepost-junit</artifactId>
-      <version>0.14.0</version>
+      <version>0.15.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
