@@ -62,7 +62,7 @@ def import_example(tmp_path):
 
 def test_import_example_prints_the_documented_assumptions(run, import_example):
     (command, assumptions), _ = import_example
-    assert run(f"({command}) 2>&1") == assumptions
+    assert_shows(assumptions, run(f"({command}) 2>&1"))
 
 
 @pytest.mark.extended
