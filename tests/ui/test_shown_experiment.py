@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 import shlex
 from collections import Counter
-from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
@@ -18,10 +17,6 @@ from tests.ui.small_failures import SMALL_FAILURES
 from fencepost.analysis.verdicts import FAIL, PASS
 from fencepost.scenario import Plan
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.running import Progress
-from fencepost.scenario.tune.search import Finding, Step
-from fencepost.scenario.tune.settings import Choice
-from fencepost.scenario.tune.trials import Case, Checked, RunSpec, TuneTrial
 from fencepost.ui.experiment import tune_job
 from fencepost.ui.experiment.draft import open_draft
 from fencepost.ui.runs.plans import planned
@@ -140,20 +135,6 @@ def test_rack_without_a_node_is_named_at_its_field() -> None:
         for racks in ("[b, eu-1a]", "[b, a]")
     ]
     assert warnings == ["clients/shop/rack: no node is in eu-1a. The nodes are in a and b.", ""]
-
-
-def test_search_says_why_it_dropped_a_candidate() -> None:
-    choice = Choice("linger.ms", (("linger.ms=200",),), "900")
-    first, added = Case(None, 1), Case("far", 7)
-    confirming = Finding(configuration={choice: Decimal(0)}, cases=[first])
-    run = RunSpec(("linger.ms=200",), added)
-    trials = {run: TuneTrial(run, (Checked("quick", passes=False), Checked("durable", passes=True)))}
-
-    def reasons(*cases: Case) -> list[str]:
-        return tune_job._dropped_candidate(confirming, Progress(None, Step([], "", Finding(cases=cases)), trials))
-
-    assert reasons(first, added) == ["Dropped linger.ms=200, because quick did not hold in far, on seed 7."]
-    assert reasons(first) == []
 
 
 def test_search_does_not_pass_on_a_value_that_the_form_hides() -> None:

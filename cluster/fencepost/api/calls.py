@@ -38,10 +38,10 @@ from fencepost.scenario.study.ranges.values import is_range
 from fencepost.scenario.study.running import Done, Job, Launch, Workers, run_study, simulate
 from fencepost.scenario.study.study import Study, StudyRequest, plan_study
 from fencepost.scenario.study.variations import settled_by, value_text, variations_of
+from fencepost.scenario.tune.finding import Finding
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import TuneResult
 from fencepost.scenario.tune.running import Progress, run_search
-from fencepost.scenario.tune.search import Finding
 
 Source: TypeAlias = str | PathLike[str] | Mapping[str, Any]
 

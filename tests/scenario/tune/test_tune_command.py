@@ -381,12 +381,42 @@ def test_progress_names_each_stage_and_an_unmoved_check_before_the_end(command, 
     failed = (Checked("quick", passes=False),)
     monkeypatch.setattr(problem_module, "simulate", lambda *call: TuneTrial(call[-1], failed, account=("Why",)))
     lines = command(LINGER, "--vary=linger.ms=1,100", "--vary=acks=1,all").stderr.splitlines()
-    assert lines[-4:] == [
+    assert lines[-3:] == [
         "trying settings",
-        "No single safe setting moves quick on seed 1.",
+        "No single safe setting moves quick on seed 1, so pairs come next.",
         "Why",
-        "trying pairs of settings",
     ]
+
+
+@pytest.fixture
+def late_failure(command, monkeypatch):
+    """Tune a wait that is as long as linger.ms, and twice as long on seed 4."""
+
+    def invoke(is_interrupted=lambda run: False):
+        def simulate(document, overrides, run):
+            if is_interrupted(run):
+                raise KeyboardInterrupt
+            linger_s = int(dict(each.split("=") for each in run.assignments).get("linger.ms", 900)) / 1000
+            return TuneTrial(run, quick(linger_s * (2 if run.case.seed == 4 else 1)))
+
+        monkeypatch.setattr(problem_module, "simulate", simulate)
+        return command(LINGER, "--seeds=5", "--vary=linger.ms=200,100,900")
+
+    return invoke
+
+
+def test_progress_shows_the_best_so_far_and_why_a_candidate_was_dropped(late_failure):
+    assert late_failure().stderr.splitlines()[2:6] == [
+        "confirming (best so far: linger.ms=200)",
+        "Dropped linger.ms=200, because quick did not hold on seed 4.",
+        "trying settings (best so far: linger.ms=200)",
+        "confirming (best so far: linger.ms=100)",
+    ]
+
+
+def test_interrupt_says_that_the_best_so_far_has_failed(late_failure):
+    done = late_failure(lambda run: run == RunSpec((), Case(None, 4)))
+    assert "The best so far is linger.ms=200, but quick did not hold on seed 4." in " ".join(done.stdout.split())
 
 
 @pytest.mark.thorough

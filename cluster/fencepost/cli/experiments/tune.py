@@ -100,13 +100,20 @@ class _Output:
         self._last_line, self._has_headline = "", False
 
     def update(self, progress: Progress) -> None:
+        from fencepost.scenario.tune.finding import Finding
         from fencepost.scenario.tune.settings import assignments_of
-        from fencepost.scenario.tune.text import early_warning, headline_lines, progress_line
+        from fencepost.scenario.tune.text import early_warning, headline_lines, progress_line, why_dropped
 
+        earlier = Finding() if self._last is None else self._last.step.finding
         self._last, step = progress, progress.step
+        for candidate in step.finding.dropped[len(earlier.dropped) :]:
+            _print([why_dropped(candidate)], sys.stderr)
+        is_trying_pairs = step.finding.kind == "unconfirmed" and bool(step.finding.unmoved)
+        if is_trying_pairs and step.finding.unmoved != earlier.unmoved:
+            _print(early_warning(progress.result()), sys.stderr)
         line = progress_line(step.stage, assignments_of(step.finding.configuration))
         if step.runs and line != self._last_line:
-            _print([*(early_warning(progress.result()) if step.finding.unmoved else []), line], sys.stderr)
+            _print([line], sys.stderr)
             self._last_line = line
         if step.finding.kind == "confirmed" and not (self._has_headline or self._as_json):
             _print(headline_lines(progress.result()), sys.stdout)

@@ -6,7 +6,7 @@ again once they have run. So its result depends only on the trials, and never on
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from decimal import Decimal
 from typing import NamedTuple, TypeAlias, TypeVar
 
@@ -61,6 +61,11 @@ def in_parallel(function: Callable[[_Item], _Result], items: Iterable[_Item]) ->
     return results
 
 
+def cases_of(variants: Collection[str | None], seeds: Iterable[int]) -> list[Case]:
+    """Return some variants on some seeds, ordered by seed."""
+    return [Case(variant, seed) for seed in seeds for variant in variants]
+
+
 def siblings_of(case: Case, seeds: Iterable[int]) -> list[Case]:
     """Return a case on some seeds."""
     return [case._replace(seed=seed) for seed in seeds]
@@ -111,6 +116,11 @@ class Axis(NamedTuple):
     def value(self) -> Decimal:
         """The setting's value in the configuration, which must have one."""
         return self.configuration[self.setting]
+
+    def start_towards(self, target: Decimal) -> Decimal:
+        """Return the value from which a move to `target` starts, also if the configuration leaves the setting alone."""
+        is_changed = self.setting in self.configuration
+        return self.setting.nearest(self.value) if is_changed else self.setting.origin(target)
 
     def at(self, value: Decimal) -> Configuration:
         """Return the configuration with a value."""

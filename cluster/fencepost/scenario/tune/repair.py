@@ -10,7 +10,7 @@ tries in this order:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import combinations, groupby
 from math import inf
 from operator import attrgetter
@@ -49,6 +49,11 @@ class Purpose(NamedTuple):
 
     move: Move
     case: Case
+
+
+def helped_cases(setting: Setting, reasons: Mapping[Setting, Purpose], cases: Sequence[Case]) -> Sequence[Case]:
+    """Return the case that a setting helped, or all `cases` if it helped only together with other settings."""
+    return [reasons[setting].case] if setting in reasons else cases
 
 
 class Repaired(NamedTuple):
@@ -200,8 +205,8 @@ class Repair:
         """Make a move as far as every check that passes still does."""
         failing, setting, value = self._penalties(configuration).keys(), move.setting, move.value
         if isinstance(setting, Number):
-            axis, start = Axis(self._probe, configuration, setting), configuration.get(setting, setting.own)
-            edge = axis.edge(setting.start(start, value), value, self._cases, counts=lambda name: name not in failing)
+            axis = Axis(self._probe, configuration, setting)
+            edge = axis.edge(axis.start_towards(value), value, self._cases, counts=lambda name: name not in failing)
             value = edge.value
         moved = changed(configuration, setting, value)
         return configuration if self._penalties(moved).keys() - failing else moved
@@ -209,13 +214,15 @@ class Repair:
     def _moved_together(self, configuration: Configuration, fixed: Setting | None) -> Configuration:
         """Shorten the main timers, and then those that the accounts name in their place."""
         tried: list[Move] = []
-        while True:
-            moves = (move for trial in self._failed(configuration) for move in self._moves(configuration, trial, fixed))
-            shortening = (move for move in moves if move.rank == MAIN and _is_lowering(configuration, move))
-            if (move := next((move for move in shortening if move not in tried), None)) is None:
-                return configuration
-            tried.append(move)
-            configuration = self._without_breaking(configuration, move)
+        while untried := [move for move in self._shortening_moves(configuration, fixed) if move not in tried]:
+            tried.append(untried[0])
+            configuration = self._without_breaking(configuration, untried[0])
+        return configuration
+
+    def _shortening_moves(self, configuration: Configuration, fixed: Setting | None) -> list[Move]:
+        """Return the main moves that lower a setting, those of the worst trial first."""
+        moves = [move for trial in self._failed(configuration) for move in self._moves(configuration, trial, fixed)]
+        return [move for move in moves if move.rank == MAIN and _is_lowering(configuration, move)]
 
     def _paired(self, configuration: Configuration, trial: TuneTrial) -> Configuration | None:
         pairs = self._pairs(configuration, trial)[:_PAIRS_MAX]

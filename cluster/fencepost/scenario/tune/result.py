@@ -6,6 +6,8 @@ import shlex
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from decimal import Decimal
+from math import inf
+from operator import attrgetter
 from typing import Any, Literal
 
 from fencepost.analysis.report.result import Margin
@@ -18,9 +20,11 @@ from fencepost.scenario.language.planning.broker_session import (
 from fencepost.scenario.language.planning.step_jitter import Anchor, anchor_of, movable_steps
 from fencepost.scenario.language.programs.secret_values import saved_override
 from fencepost.scenario.tune.capacity import Shortage, checks_needing_instances, shortage_of
+from fencepost.scenario.tune.cases import plain_cases
+from fencepost.scenario.tune.confirmation import BRIEF_SEEDS
+from fencepost.scenario.tune.finding import Conflict, DroppedCandidate, Finding, RiskyFix, Side
 from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
 from fencepost.scenario.tune.problem import Problem
-from fencepost.scenario.tune.search import BRIEF_SEEDS, Finding, RiskyFix, plain_cases
 from fencepost.scenario.tune.settings import (
     Choice,
     Configuration,
@@ -32,10 +36,12 @@ from fencepost.scenario.tune.settings import (
     key_of,
 )
 from fencepost.scenario.tune.side_effects import SideEffect, side_effects
-from fencepost.scenario.tune.trials import CRASHED, Case, Checked, RunSpec, TuneTrial
-from fencepost.scenario.tune.windows import WINDOW_SEEDS, Conflict, Side
+from fencepost.scenario.tune.trials import CRASHED, Case, RunSpec, TuneTrial
+from fencepost.scenario.tune.windows import WINDOW_SEEDS
 from fencepost.scenario.why.guarantees import weakened
 from fencepost.scenario.why.setting_table import trade_off_of_value
+
+Need = Literal["at most", "at least", "exactly"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +72,12 @@ class Measured:
     is_in_plain_run: bool
     """Whether `fencepost run` has the run with this result by default."""
 
+    @property
+    def severity(self) -> tuple[bool, bool, float]:
+        """The key by which a worse result is greater. As in a study, a failure is worse than an unknown result."""
+        has_failed = not (self.passes or self.is_unknown)
+        return has_failed, not self.passes, self.margin.excess if self.margin else -inf
+
 
 @dataclass(frozen=True, slots=True)
 class TunedCheck:
@@ -79,11 +91,11 @@ class TunedCheck:
 
 @dataclass(frozen=True, slots=True)
 class ConflictSide:
-    """A check that `needs` `at most`, `at least` or `exactly` a value, and the `other` check's result there."""
+    """A check with the `value` that it `needs`, and the `other` check's result there."""
 
     variant: str | None
     id: str
-    needs: str
+    needs: Need
     value: str
     other: Measured | None
 
@@ -152,6 +164,7 @@ class TuneResult:
     """The checks that did not hold without the answer's instances, whatever else was tried."""
     tried: tuple[str, ...]
     """The names of all settings that were tried."""
+    dropped_candidates: tuple[DroppedCandidate, ...]
     dropped_checks: tuple[DroppedChecks, ...]
     crashes: tuple[str, ...]
     """The errors of the runs that did not finish. Such a run counts as a failure of its settings."""
@@ -233,6 +246,7 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         shortage=shortage_of(failed[0]) if failed else None,
         needing_instances=tuple(checks_needing_instances(trials)) if adds_instances else (),
         tried=tuple(sorted(tried)),
+        dropped_candidates=tuple(finding.dropped),
         dropped_checks=tuple(_dropped_checks(problem)),
         crashes=tuple(
             sorted({check.detail for trial in trials.values() for check in trial.checks if check.id == CRASHED})
@@ -324,16 +338,13 @@ def _trials_with(configuration: Configuration, trials: Trials) -> list[TuneTrial
 
 def _measured(name: CheckName, trials: Iterable[TuneTrial], plain: Collection[Case] = ()) -> Measured | None:
     """Return a check's worst result in some trials. `plain` are the cases of a plain run."""
-
-    def badness(check: Checked) -> tuple[bool, float]:
-        return not check.passes, check.margin.excess if check.margin else float("-inf")
-
     own = (trial for trial in trials if trial.run.case.variant == name.variant)
-    results = [(check, trial.run.case) for trial in own for check in trial.checks if check.id == name.id]
-    if not results:
-        return None
-    worst, case = max(results, key=lambda result: badness(result[0]))
-    return Measured(worst.passes, worst.is_unknown, worst.margin, worst.detail, case.seed, case in plain)
+    checks = [(check, trial.run.case) for trial in own for check in trial.checks if check.id == name.id]
+    results = (
+        Measured(check.passes, check.is_unknown, check.margin, check.detail, case.seed, case in plain)
+        for check, case in checks
+    )
+    return max(results, key=attrgetter("severity"), default=None)
 
 
 def _change(setting: Setting, finding: Finding, trials: Trials) -> TunedSetting:
@@ -393,7 +404,7 @@ def _conflict(conflict: Conflict, others: Configuration, trials: Trials) -> Tune
     setting = conflict.setting
 
     def side(own: Side, other: Side) -> ConflictSide:
-        needs = "exactly"
+        needs: Need = "exactly"
         if isinstance(setting, Number) and own.value is not None and other.value is not None:
             needs = "at most" if own.value < other.value else "at least"
         text = str(setting.own or "its default") if own.value is None else _text(setting, own.value)

@@ -43,11 +43,19 @@ class Number:
         """Return the nearest value in its range."""
         return min(max(value, self.span.low), self.span.high)
 
-    def start(self, value: Decimal | None, target: Decimal) -> Decimal:
-        """Return where a move from a value to a target begins in its range. For None, that is the farther end."""
-        if value is None:
-            return max(self.span.low, self.span.high, key=lambda end: abs(end - target))
-        return self.nearest(value)
+    def origin(self, target: Decimal) -> Decimal:
+        """Return the value in its range from which a change to `target` starts.
+
+        That is the scenario's own value. If that is not known, it is the end of the range that is farther away.
+        """
+        if self.own is not None:
+            return self.nearest(self.own)
+        return max(self.span.low, self.span.high, key=lambda end: abs(end - target))
+
+    def far_end(self, value: Decimal) -> Decimal:
+        """Return the end of its range that a change to `value` moves towards."""
+        before = self.origin(value) if self.own is None else self.own
+        return self.span.low if value < before else self.span.high
 
     def towards(self, end: Decimal, value: Decimal, factor: Decimal) -> Decimal:
         """Return a value scaled in the direction of an end and rounded to two digits, but not beyond that end."""
@@ -57,7 +65,7 @@ class Number:
 
     def distance(self, value: Decimal) -> float:
         """Return the size of the change to a value: 0 for none, and near 1 for a change by a large factor."""
-        own = self.start(self.own, value)
+        own = self.origin(value)
         return float(abs(value - own) / (abs(value) + abs(own))) if value != own else 0
 
     def assignments(self, value: Decimal) -> Iterator[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from math import inf
 
 from fencepost.analysis.report.figures.definitions import wait_text
 from fencepost.analysis.report.layout import wrapped
@@ -16,6 +15,7 @@ from fencepost.scenario.language.planning.broker_session import (
     BROKER_SESSION,
 )
 from fencepost.scenario.language.planning.step_jitter import Anchor
+from fencepost.scenario.tune.finding import DroppedCandidate
 from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, TunedSetting, TuneResult
 from fencepost.scenario.tune.side_effects import SideEffect
 
@@ -59,8 +59,7 @@ def _answer(result: TuneResult) -> str:
         holds = f"holds{_where(result)}{_seeds(result)}."
         return f"Set {settings}. Then every check {holds}" if settings else f"Every check already {holds}"
     if result.answer == "unconfirmed":
-        best = f"The best so far is {settings}, which is unconfirmed." if settings else "No setting has helped so far."
-        return f"The search did not finish. {best}"
+        return f"The search did not finish. {_best_so_far(result)}"
     if result.conflict is not None:
         one, other = result.conflict.sides
         first = f"{_label(one)} needs {result.conflict.setting} to be {_needed(one)}"
@@ -199,9 +198,11 @@ def _alike_checks(result: TuneResult) -> dict[tuple[str, str], list[TunedCheck]]
 def _worst_before(checks: Sequence[TunedCheck]) -> TunedCheck:
     """Return the one that was worst. Among those with the same outcome, the results of a plain run come first."""
 
-    def precedence(check: TunedCheck) -> tuple[int, bool, float]:
-        outcome, excess = _badness(check.before)
-        return outcome, check.before is not None and check.before.is_in_plain_run, excess
+    def precedence(check: TunedCheck) -> tuple[object, ...]:
+        if check.before is None:
+            return ()
+        *outcome, excess = check.before.severity
+        return *outcome, check.before.is_in_plain_run, excess
 
     return max(checks, key=precedence)
 
@@ -210,8 +211,8 @@ def _worst_checks(result: TuneResult) -> SummaryTable:
     """Return one row for each check and limit, with the variant that is now the worst."""
     rows = []
     for (name, limit), checks in _alike_checks(result).items():
-        worst = max(checks, key=lambda check: _badness(check.after))
-        differs = len({_badness(check.after) for check in checks if check.after}) > 1 or len(checks) == 1
+        worst = max(checks, key=lambda check: check.after.severity if check.after else ())
+        differs = len({check.after.severity for check in checks if check.after}) > 1 or len(checks) == 1
         figures = (
             (_cell(_worst_before(checks).before), _cell(worst.after)) if result.settings else (_cell(worst.after),)
         )
@@ -221,22 +222,36 @@ def _worst_checks(result: TuneResult) -> SummaryTable:
     return SummaryTable(("check", "limit", *headings, "worst variant"), rows)
 
 
-def _badness(measured: Measured | None) -> tuple[int, float]:
-    """A variant that has not run says nothing, so any result is worse."""
-    if measured is None:
-        return 0, 0
-    return 1 if measured.passes else 2, measured.margin.excess if measured.margin else -inf
-
-
 def progress_line(stage: str, settings: Sequence[str]) -> str:
     """Return what a search does now, with its best settings so far."""
-    return f"{stage}: {' '.join(settings)}" if settings else stage
+    return f"{stage} (best so far: {' '.join(settings)})" if settings else stage
+
+
+def why_dropped(candidate: DroppedCandidate) -> str:
+    """Return why a search started again."""
+    return f"Dropped {listed(candidate.settings)}, because {_failure_of(candidate)}."
+
+
+def _failure_of(candidate: DroppedCandidate) -> str:
+    place = f" in {candidate.variant}," if candidate.variant else ""
+    return f"{listed(candidate.checks)} did not hold{place} on seed {candidate.seed}"
+
+
+def _best_so_far(result: TuneResult) -> str:
+    if not result.settings:
+        return "No setting has helped so far."
+    best = f"The best so far is {listed(result.settings)}"
+    for candidate in result.dropped_candidates:
+        if candidate.settings == result.settings:
+            return f"{best}, but {_failure_of(candidate)}."
+    return f"{best}, which is unconfirmed."
 
 
 def early_warning(result: TuneResult) -> list[str]:
     """Return the checks that no single setting moves, with the account of the first, while the search goes on."""
     checks = listed([_label(check) for check in result.unmoved])
-    return [*wrapped(f"No single safe setting moves {checks} on seed {result.unmoved_seed}.", 0, 2), *result.account]
+    warning = f"No single safe setting moves {checks} on seed {result.unmoved_seed}, so pairs come next."
+    return [*wrapped(warning, 0, 2), *result.account]
 
 
 def headline_lines(result: TuneResult) -> list[str]:
@@ -312,7 +327,7 @@ def _label(check: TunedCheck | ConflictSide) -> str:
 
 
 def _needed(side: ConflictSide) -> str:
-    return f"{side.needs} {side.value}".removeprefix("exactly ")
+    return side.value if side.needs == "exactly" else f"{side.needs} {side.value}"
 
 
 def _nearest_limits(sides: Sequence[ConflictSide]) -> Iterator[str]:

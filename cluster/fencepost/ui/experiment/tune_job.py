@@ -8,14 +8,11 @@ from dataclasses import replace
 from typing import Any
 
 from fencepost.analysis.verdicts import INCONCLUSIVE
-from fencepost.analysis.wording import listed
 from fencepost.scenario.study.ranges.search import CONFIRMING_SEEDS_MIN
 from fencepost.scenario.tune import text
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import TuneResult
 from fencepost.scenario.tune.running import Progress, run_search
-from fencepost.scenario.tune.search import Finding
-from fencepost.scenario.tune.settings import assignments_of
 from fencepost.ui.experiment.commands import tune_command_of
 from fencepost.ui.experiment.draft import ExperimentDraft, open_draft
 from fencepost.ui.experiment.edits import edited, without_chosen_variant
@@ -49,15 +46,13 @@ def find_settings(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
         "start": start,
         "base": edited(opened, {"tuned": start}).with_default_seeds().source.query,
     }
-    dropped: list[str] = []
-    previous, next_report_s = Finding(), 0.0
+    next_report_s = 0.0
 
     def report(progress: Progress) -> None:
-        nonlocal previous, next_report_s
-        dropped.extend(_dropped_candidate(previous, progress))
-        previous = progress.step.finding
+        nonlocal next_report_s
         if progress.trials and time.monotonic() >= next_report_s:
             answer = _answer(progress.result(), draft, start)
+            dropped = list(map(text.why_dropped, progress.step.finding.dropped))
             emit({"answer": answer, "stage": progress.step.stage, "dropped": dropped, **context})
             next_report_s = time.monotonic() + _REPORT_INTERVAL_S
 
@@ -69,20 +64,6 @@ def _start(draft: ExperimentDraft, failed: Sequence[object]) -> list[str]:
     of_run = {path: value for path, _, value in (str(override).partition("=") for override in failed)}
     firsts = {path: each.stated_values[0] for each in draft.variations for path in draft.paths_of(each.name)}
     return [f"{path}={of_run.get(path, first)}" for path, first in firsts.items()]
-
-
-def _dropped_candidate(previous: Finding, progress: Progress) -> list[str]:
-    """Return why the search has started over, if it has. It then has a further case, in which its candidate failed."""
-    settings = assignments_of(previous.configuration)
-    added = progress.step.finding.cases[len(previous.cases) :]
-    if not settings or not added:
-        return []
-    variant, seed = added[0].variant, added[0].seed
-    own = (trial for run, trial in progress.trials.items() if run.assignments == settings)
-    in_case = (trial for trial in own if (trial.run.case.variant, trial.run.case.seed) == (variant, seed))
-    checks = list(dict.fromkeys(check.id for trial in in_case for check in trial.failures))
-    place = f"in {variant}, on seed {seed}" if variant else f"on seed {seed}"
-    return [f"Dropped {listed(settings)}, because {listed(checks)} did not hold {place}."] if checks else []
 
 
 def _answer(result: TuneResult, draft: ExperimentDraft, start: Sequence[str]) -> dict[str, Any]:

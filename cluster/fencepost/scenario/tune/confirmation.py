@@ -1,0 +1,112 @@
+"""Tries a candidate in every variant, at the full load.
+
+A failure wastes all runs before it. So the runs come in *passes*, and those that are likeliest to fail are first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from operator import attrgetter
+
+from fencepost.scenario.tune.cases import SearchSpace
+from fencepost.scenario.tune.probing import EARLY_SEEDS, Probe, cases_of
+from fencepost.scenario.tune.settings import Configuration, assignments_of
+from fencepost.scenario.tune.trials import Case, TuneTrial
+
+BRIEF_SEEDS = 3
+"""They confirm a kind of standard failure whose waits stay below half of their limits."""
+
+_Variants = list[str | None]
+
+
+class Confirmation:
+    """The runs that a `candidate` must pass. `searched` are the cases on which it was found."""
+
+    def __init__(self, space: SearchSpace, probe: Probe, candidate: Configuration, searched: Sequence[Case]) -> None:
+        self._space, self._probe, self._candidate, self._searched = space, probe, candidate, searched
+        self._added = space.added_failures(assignments_of(candidate))
+        self._kinds = {**space.failure_kinds, **self._added}
+
+    def first_failures(self) -> list[TuneTrial]:
+        """Return the trials that fail in the first pass that has any, the worst first. None fail if it is confirmed."""
+        for cases in self._passes():
+            if failed := self._probe.failed(self._candidate, cases):
+                return failed
+        return []
+
+    def _passes(self) -> Iterator[list[Case]]:
+        """Each pass may assume that those before it had no failure. The last two define a confirmation."""
+        every_seed = len(self._space.seeds)
+        passes: Sequence[tuple[Callable[[], _Variants], int]] = (
+            (self._suspect, 1),
+            (self._suspect, BRIEF_SEEDS),
+            (self._failing_or_untried_as_written, 1),
+            (self._tight_suspects, EARLY_SEEDS),
+            (self._all, 1),
+            (self._tight_suspects, every_seed),
+            (self._all, BRIEF_SEEDS),
+            (self._near_limits, EARLY_SEEDS),
+            (self._near_limits, every_seed),
+        )
+        for variants, seed_count in passes:
+            yield cases_of(variants(), self._space.seeds[:seed_count])
+
+    def _all(self) -> _Variants:
+        """Those of the scenario as written, and the standard failures that only the candidate has."""
+        return [*self._space.variants, *self._added]
+
+    def _needed(self) -> _Variants:
+        """All but the redundant variants that have never failed."""
+        searched = {case.variant for case in self._searched}
+        return [each for each in self._all() if each in searched or each not in self._space.redundant_variants]
+
+    def _suspect(self) -> _Variants:
+        """The variants of the search, and the scenario's own, which its author expects to be hard."""
+        searched = {case.variant for case in self._searched}
+        return [each for each in self._needed() if each in searched or each not in self._kinds]
+
+    def _failing_or_untried_as_written(self) -> _Variants:
+        return [*self._failing_as_written(), *self._added]
+
+    def _failing_as_written(self) -> _Variants:
+        failed = self._probe.failed({}, cases_of(self._space.variants, self._space.seeds[:1]))
+        return [trial.run.case.variant for trial in failed]
+
+    def _tight_suspects(self) -> _Variants:
+        return self._tight(self._suspect())
+
+    def _near_limits(self) -> _Variants:
+        """The needed variants, without the brief kinds of failure."""
+        brief_kinds = self.brief_kinds()
+        return [each for each in self._needed() if self._kinds.get(each) not in brief_kinds]
+
+    def _tight(self, variants: _Variants) -> _Variants:
+        """Return those whose waits are not known to be short."""
+        tight = {trial.run.case.variant for trial in self._brief_trials(variants) if not trial.has_short_waits}
+        return [each for each in variants if each in tight]
+
+    def _brief_trials(self, variants: _Variants) -> list[TuneTrial]:
+        return self._probe.trials(self._candidate, cases_of(variants, self._space.seeds[:BRIEF_SEEDS]))
+
+    def brief_kinds(self) -> set[str]:
+        """Return the kinds of failure that are far from every limit. One that has failed on a later seed is not."""
+        failed_late = [case.variant for case in self._searched if case.seed not in self._space.seeds[:BRIEF_SEEDS]]
+        near = [*self._tight(list(self._kinds)), *failed_late]
+        return set(self._kinds.values()) - {self._kinds.get(variant) for variant in near}
+
+    def representatives(self) -> tuple[list[Case], list[Case]]:
+        """Return the tightest run of each variant or kind of failure that the search did not need.
+
+        The first list has those that are close to a limit, as written or now. The second has the others.
+        """
+
+        def group_of(variant: str | None) -> str | None:
+            return self._kinds.get(variant, variant)
+
+        searched = {group_of(case.variant) for case in self._searched}
+        trials = sorted(self._brief_trials(self._needed()), key=attrgetter("wait_share"))
+        tightest = {group_of(trial.run.case.variant): trial.run.case for trial in trials}
+        others = [case for group, case in tightest.items() if group not in searched]
+        far_kinds = self.brief_kinds() - set(map(group_of, self._failing_as_written()))
+        distant = [case for case in others if self._kinds.get(case.variant) in far_kinds]
+        return [case for case in others if case not in distant], distant
