@@ -2,8 +2,8 @@
 
     python -m tests.bench.tune [PROBLEM ...]
 
-The unit is the CPU time of each variant as written on three seeds, which is what `run` does with standard failures.
-It is taken from the search's own first runs, so the ratios do not depend on the machine or its load.
+The unit is the CPU time of a plain run: every variant as written, on one seed, or on three with standard failures.
+It is taken from the search's own runs, so the ratios do not depend on the machine or its load.
 The command fails if an answer is wrong, or if a problem misses a target.
 """
 
@@ -17,10 +17,11 @@ from typing import NamedTuple
 
 from fencepost.runtime.worker import silence_clients
 from fencepost.scenario import read_document
-from fencepost.scenario.language.planning.standard_failures import SEEDS
 from fencepost.scenario.library import known_scenario
+from fencepost.scenario.tune.cases import plain_cases
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.result import result_of
+from fencepost.scenario.tune.trials import RunSpec
 
 EXAMPLE = known_scenario("zone-loss-and-pause").path.read_text()
 ZONES = """
@@ -81,8 +82,8 @@ def measure(name: str) -> bool:
         if step.stage == "confirming":
             candidate_s = min(candidate_s, time.process_time() - started)
     total_s, result = time.process_time() - started, result_of(problem, step.finding, trials)
-    first_runs = list(pool.cpu_s.items())[: len(problem.variants)]
-    run_s = SEEDS * sum(cpu_s for run, cpu_s in first_runs if run.case.variant is not None)
+    plain = {RunSpec((), case) for case in plain_cases(problem, {})}
+    run_s = sum(cpu_s for run, cpu_s in pool.cpu_s.items() if run in plain)
     candidate, total = candidate_s / run_s, total_s / run_s
     print(
         f"| {name} | {result.runs} | {total_s:.0f} | {candidate:.1f} | {total:.1f} "

@@ -9,7 +9,7 @@ import pytest
 from fencepost.analysis.report.result import Margin
 from fencepost.scenario.study.ranges.values import parse_range
 from fencepost.scenario.tune.probing import CheckName
-from fencepost.scenario.tune.search import next_step
+from fencepost.scenario.tune.search import STAGES, Fact, next_step
 from fencepost.scenario.tune.settings import FURTHER, LEAST, Choice, Move, Number, assignments_of
 from fencepost.scenario.tune.trials import REJECTED, Checked, TuneTrial
 
@@ -347,8 +347,8 @@ def test_timers_that_accounts_name_one_after_another_are_shortened_together():
 def test_windows_of_all_settings_are_measured_in_the_same_rounds():
     model = Model(zone=zone, pause=pause(8000))
     model.solve()
-    first = next(step for step in model.steps if step.stage == "measuring the windows")
-    assert len({run.assignments for run in first.runs}) == 4
+    rounds = [step.runs for step in model.steps if step.stage == "measuring the windows"]
+    assert [len({run.assignments for run in runs}) for runs in rounds[:2]] == [1, 4]  # all far ends, then each end
 
 
 def standard_failures(**waits):
@@ -427,6 +427,53 @@ def test_window_ends_at_the_confirmed_value_if_one_edge_after_another_fails(monk
     finding = one_kind(follower=lambda session, **_: [Checked("once", session > 17000)]).solve()
     window = finding.windows[SESSION]
     assert window.below <= 17000 < window.low == finding.configuration[SESSION]
+
+
+def many_targets(count, **others):
+    return one_kind(**{f"quiet-{n}": lambda **_: [under("reads", 1000, 30000)] for n in range(count)}, **others)
+
+
+@pytest.mark.parametrize(("count", "is_followed"), [(5, True), (6, False)])
+def test_side_that_no_check_limits_is_followed_only_if_a_plain_run_is_cheap(count, is_followed):
+    finding = many_targets(count).solve()
+    window, value = finding.windows[SESSION], finding.configuration[SESSION]
+    assert (window.low < value) == is_followed and window.below is None
+    assert value < window.high < 30000 <= window.above
+
+
+def test_side_that_a_check_limits_is_measured_although_a_plain_run_is_costly():
+    model = many_targets(6, pause=lambda session, **_: [under("reads", 1000 if session > 8000 else 40000, 30000)])
+    model.failure_kinds["pause"] = "pause"
+    window = model.solve().windows[SESSION]
+    assert 8000 < window.low <= 8800
+    for edge in (window.low, window.high):
+        tried = {run.case[:2] for run in model.trials if run.assignments == (f"session={edge:f}",)}
+        assert tried >= {(variant, seed) for variant in model.variants for seed in model.plain_seeds}
+
+
+def test_edge_that_fails_in_a_tight_case_wastes_no_plain_run():
+    def follower(session, seed, **_):
+        return [under("reads", 15000 if session < 27000 or seed != 3 or session == 45000 else 40000, 30000)]
+
+    model = many_targets(10, follower=follower)
+    window = model.solve().windows[SESSION]
+    at_failed_edges = Counter(run.assignments for run in window_runs(model) if run.assignments > ("session=27",))
+    assert window.high < 27000 and max(at_failed_edges.values()) <= 10
+
+
+def test_finding_says_why_each_candidate_was_dropped():
+    def reads(session, seed, **_):
+        return [under("reads", session * (2 if seed == 17 else 1), 30000)]
+
+    finding = Model([SESSION], crash=reads).solve()
+    (dropped,) = finding.dropped
+    assert (dropped.checks, dropped.variant, dropped.seed) == (("reads",), "crash", 17)
+    assert dropped.settings != assignments_of(finding.configuration)
+
+
+def test_each_fact_that_a_stage_establishes_selects_one_stage():
+    established = {fact for stage in STAGES for fact in stage.establishes}
+    assert Counter(stage.assumes for stage in STAGES) == Counter(established - {Fact.DONE} | {Fact.NOTHING})
 
 
 def test_case_that_nothing_helps_ends_the_search_before_the_unlikely_moves_of_the_others():

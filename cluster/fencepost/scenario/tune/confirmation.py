@@ -40,8 +40,8 @@ class Confirmation:
         passes: Sequence[tuple[Callable[[], _Variants], int]] = (
             (self._suspect, 1),
             (self._suspect, BRIEF_SEEDS),
-            (self._failing_or_untried_as_written, 1),
             (self._tight_suspects, EARLY_SEEDS),
+            (self._failing_or_untried_as_written, 1),
             (self._all, 1),
             (self._tight_suspects, every_seed),
             (self._all, BRIEF_SEEDS),

@@ -17,6 +17,7 @@ from fencepost.scenario.language.planning.broker_session import (
 from fencepost.scenario.language.planning.step_jitter import Anchor
 from fencepost.scenario.tune.finding import DroppedCandidate
 from fencepost.scenario.tune.result import ConflictSide, Measured, TunedCheck, TunedSetting, TuneResult
+from fencepost.scenario.tune.settings import key_of
 from fencepost.scenario.tune.side_effects import SideEffect
 
 _SETTING_HEADINGS = ("setting", "was", "set", "works", "too low breaks", "too high breaks")
@@ -109,8 +110,7 @@ def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
         yield " ".join(f"{each.setting} needs {listed(each.needs)}." for each in result.companions)
     if result.crashes:
         yield f"Some runs crashed, and counted as failures: {'; '.join(first_few(result.crashes, 2))}"
-    with_cost = (change for change in result.changes if change.trade_off not in ("", result.session_risk))
-    costs = [f"{change.trade_off} ({change.name})" for change in with_cost]
+    costs = _costs(result)
     if result.lacks_windows and not is_running:
         yield "The search was interrupted before it had measured the windows."
     if costs and result.answer == "confirmed":
@@ -137,6 +137,13 @@ def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
         yield "The settings were tried at a lower load."
 
 
+def _costs(result: TuneResult) -> list[str]:
+    """Return the trade-offs of the changes, without the risk that the headline states."""
+    in_headline = [BROKER_SESSION] if result.session_risk else []
+    others = (change for change in result.changes if key_of(change.name) not in in_headline)
+    return [f"{change.trade_off} ({change.name})" for change in others if change.trade_off]
+
+
 def _baseline_origins(result: TuneResult) -> Iterator[str]:
     """Yield where the figures without changes come from, if `fencepost run` may show others."""
     if result.failures and (seed := result.partial_baseline_seed) is not None:
@@ -152,7 +159,15 @@ def _window_basis(result: TuneResult) -> str:
     variants = "every case of the failures" if result.failures else "every variant" if result.variants else "a run"
     others = ", with the other settings as above" if len(result.changes) > 1 else ""
     edges = f"Both edges of a window pass {variants} on {count(result.plain_seeds, 'seed')}{others}."
-    return f"{edges} Values between them were only sampled."
+    basis = f"{edges} Values between them were only sampled."
+    if any(map(_has_unmeasured_side, result.changes)):
+        return f"{basis} Beyond an edge that names no check, values may work too."
+    return basis
+
+
+def _has_unmeasured_side(change: TunedSetting) -> bool:
+    sides = (change.low, change.too_low_breaks), (change.high, change.too_high_breaks)
+    return any(edge == change.value and not broken for edge, broken in sides)
 
 
 def tables(result: TuneResult) -> list[SummaryTable]:
