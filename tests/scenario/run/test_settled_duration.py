@@ -2,7 +2,7 @@
 
 import pytest
 
-from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation, standard_failures
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.planning import plan as planning
 from fencepost.scenario.language.planning.resolved import resolved_document
@@ -138,6 +138,83 @@ def test_wait_that_is_open_at_the_limit_is_inconclusive(monkeypatch):
     monkeypatch.setattr(planning, "SETTLING_US_MAX", 20_000_000)
     result = result_of(steps=LOSS, clients={"worker": {"work": "700ms"}})
     assert result.verdict == "inconclusive" and "had not settled" in result.checks[0].detail
+    assert "such as `duration: 1h`" in result.checks[0].detail
+
+
+def outcomes_at_limit(monkeypatch, checks, **patch):
+    monkeypatch.setattr(planning, "SETTLING_US_MAX", 8_000_000)
+    return [check.outcome for check in result_of(expect=checks, **patch).checks[: len(checks)]]
+
+
+@pytest.mark.thorough
+def test_group_that_keeps_a_lost_member_at_the_limit_leaves_its_checks_open(monkeypatch):
+    checks = [
+        {"finally": "rebalances(billing) < 1"},
+        {"always": "rebalances(billing) < 1", "between": ["0s", "1s"]},
+        {"finally": "delay(shop) < 5s"},
+        {"finally": "no-lost-acks"},
+    ]
+    clients = {"shop": {"partition": 0}, "worker": {"config": {"session.timeout.ms": 60000}}}
+    outcomes = outcomes_at_limit(monkeypatch, checks, steps=[{"at": "2s", "kill": "worker-2"}], clients=clients)
+    assert outcomes == ["unknown", "holds", "holds", "holds"]
+
+
+@pytest.mark.thorough
+def test_broker_whose_failure_is_unnoticed_at_the_limit_leaves_an_invariant_open(monkeypatch):
+    outcomes = outcomes_at_limit(
+        monkeypatch,
+        [{"finally": "no-lost-acks"}],
+        steps=[{"at": "2s", "isolate": "leader(orders-0)"}],
+        cluster={"brokers": 2, "config": {"broker.session.timeout.ms": 60000}}
+        | {"topics": {"orders": {"replication-factor": 2}}},
+        clients={"worker": None},
+    )
+    assert outcomes == ["unknown"]
+
+
+@pytest.mark.thorough
+def test_scope_that_is_not_covered_at_the_limit_is_completed_in_overtime(monkeypatch):
+    steps = [{"id": "late", "when": "acked(shop) > 30", "note": "It is late."}]
+    checks = [{"always": "acked(shop) < 60", "of": "late", "within": "20s"}]
+    assert outcomes_at_limit(monkeypatch, checks, steps=steps) == ["violated"]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("condition", "verdict"),
+    [
+        ("acked(shop) == 20", "as-expected"),
+        ("20 == consumed", "as-expected"),
+        ("leo(orders-0) > 8", "as-expected"),
+        ("acked(shop) < 15", "different"),
+    ],
+)
+def test_load_lasts_for_a_count_that_a_check_depends_on(condition, verdict):
+    assert result_of(clients={"shop": {"count": 20}}, expect=[{"finally": condition}]).verdict == verdict
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("condition", ["acked(shop) > 10", "consumed == acked", "failed == 0", "delay(shop) < 1s"])
+def test_load_does_not_last_for_a_count_that_cannot_change_a_check(condition):
+    result = result_of(clients={"shop": {"count": 100_000}}, expect=[{"finally": condition}])
+    assert result.verdict == "as-expected" and result.healing_s < 15
+
+
+@pytest.mark.thorough
+def test_count_that_is_unfinished_at_the_limit_is_inconclusive(monkeypatch):
+    checks = [{"finally": "acked(shop) == 500"}, {"finally": "delay(shop) < 5s"}]
+    assert outcomes_at_limit(monkeypatch, checks, clients={"shop": {"count": 500}}) == ["unknown", "holds"]
+
+
+@pytest.mark.thorough
+def test_fixed_scope_covers_a_failure_that_waits_long_for_its_window():
+    result = result_of(
+        "consumer-crash-worker-at-work",
+        clients={"shop": {"rate": "0.1/s"}, "worker": {"instances": None, "commit": "after", "work": "100ms"}},
+        failures={"kinds": ["consumer-crash"], "at": "15s"},
+        expect=[{"always": "group-state(billing) == Stable", "between": ["0s", "21s"]}],
+    )
+    assert result.verdict == "different"
 
 
 @pytest.mark.thorough
@@ -227,3 +304,24 @@ def test_failure_whose_window_never_comes_happens_all_the_same():
     assert {result_of(f"consumer-crash-worker-{number}-at-work", **patch).verdict for number in (1, 2)} == {
         "as-expected"
     }
+
+
+def silent_connection_verdicts(shop):
+    patch = {
+        "cluster": {"brokers": 3, "topics": {"orders": {"partitions": None, "replicas": [["b1", "b3"], ["b2", "b3"]]}}},
+        "clients": {"shop": shop, "worker": None},
+        "failures": ["connection-silent"],
+        "expect": [{"finally": "delay(shop) < 20s"}],
+    }
+    cases = standard_failures(patched(DESIGN, patch)).cases
+    return {case.name[-2:]: result_of(case.name, **patch).verdict for case in cases if case.name[-2] == "b"}
+
+
+@pytest.mark.thorough
+def test_silent_connections_to_a_broker_that_no_client_uses_leave_nothing_undecided():
+    assert silent_connection_verdicts({"library": "librdkafka"}) == {"b1": "different", "b3": "as-expected"}
+
+
+@pytest.mark.thorough
+def test_producer_that_sends_rarely_has_connected_before_its_connections_fall_silent():
+    assert silent_connection_verdicts({"rate": "0.01/s"}) == {"b1": "different", "b3": "as-expected"}

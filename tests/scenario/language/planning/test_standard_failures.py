@@ -181,6 +181,24 @@ def test_fixed_window_must_cover_the_failure(window, is_covered):
         assert "expect/fast: its scope does not cover" in problem_of(document)
 
 
+@pytest.mark.parametrize(
+    ("case", "until", "expected"),
+    [
+        ("consumer-crash-worker-1", "36s", "36s"),
+        ("consumer-crash-worker-1-at-work", "36s", "failure + 16s"),
+        ("consumer-crash-worker-1-at-work", "90s", "90s"),
+        ("client-cut", "36s", "failure + 16s"),
+    ],
+)
+def test_fixed_window_follows_a_failure_that_may_wait_beyond_it(case, until, expected):
+    document = example(
+        failures={"kinds": ["consumer-crash", "client-cut"], "at": "20s"},
+        clients={"worker": {"config": {"session.timeout.ms": 12000}}},
+        expect=[{"always": "delay(shop) < 5s", "between": ["1s", until]}],
+    )
+    assert make_plan(document, case).document["expect"][-1]["between"] == ["1s", expected]
+
+
 def test_baseline_omits_a_check_on_the_failure():
     document = example(expect=[{"always": "delay(shop) < 5s", "between": ["failure", "failure + 90s"]}])
     assert make_plan(document).checks == ()

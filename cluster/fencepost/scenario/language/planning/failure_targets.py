@@ -90,6 +90,25 @@ def sparse_producers(plan: Plan) -> dict[str, int]:
     return sparse
 
 
+def may_have_unused_broker(plan: Plan) -> bool:
+    """Whether some broker may get no request, because no producer is sure to write to all of them."""
+    if changes_brokers(plan):
+        return True
+    brokers = set(first_brokers(plan))
+    for client in running_clients(plan).values():
+        topic = plan.scenario.cluster.topics.get(client.produce or "")
+        if topic is None or client.partitioner == "sticky":
+            continue
+        written = written_partitions(plan, client)
+        if topic.replicas:
+            leads_everywhere = brokers <= {topic.replicas[index][0] for index in written}
+        else:
+            leads_everywhere = len(written) == topic.partitions >= len(brokers)
+        if leads_everywhere:
+            return False
+    return True
+
+
 def _copied_keys(plan: Plan, copier: Client) -> list[str] | None:
     """Return the keys that reach a copier, or None if some of its records have none."""
     topics = source_topics(plan.stated_clients.values(), copier)

@@ -188,6 +188,11 @@ class Plan:
         scopes_us = [moment.plus_us + (check.within_us or 0) for check in self.checks for moment in check.moments]
         return max(starts_us, default=0) + sum(delays_us) + max(scopes_us, default=0) + SETTLING_US_MAX
 
+    def names_of(self, instance: str) -> set[str]:
+        """Return the names by which a condition can refer to an instance: its own, its client's and its group's."""
+        client = self.clients[instance]
+        return set(filter(None, (instance, self.stated_name(instance), client.group, client.share_group)))
+
     @property
     def simulator_keys(self) -> list[str]:
         """The keys that only the simulator has, except one that a case of the standard failures has added."""

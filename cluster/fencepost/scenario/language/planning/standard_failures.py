@@ -40,6 +40,8 @@ LAG_US = 2 * US_PER_SECOND
 _AT_US = 2 * US_PER_SECOND
 _JITTER_US = 3 * US_PER_SECOND
 """The longest of the usual heartbeat intervals, so that a failure can come at any phase of one."""
+_OPENING_US = 1_500_000
+"""How long before its connections fall silent a producer that sends rarely opens them."""
 _FIRST_COMMIT_US = 5 * US_PER_SECOND
 _KUBERNETES_SHARE = 0.25
 _WINDOW_WAIT_US = 10 * US_PER_SECOND
@@ -374,6 +376,11 @@ class _Generator:
         at_us = max(self._at_us, self._lag_us + US_PER_SECOND) if failure.lags else self._at_us
         if failure.copier:  # it must have joined and committed before its input is held back
             at_us = self._at_us + 2 * self._lag_us
+        sparse = {} if failure.window else self._sparse
+        needs_connections = KINDS[kind].verb == "blackhole" and failure.window is None
+        if needs_connections:
+            at_us = max(at_us, _AT_US + max(client.starts for client in self._clients.values()))
+            failure = self._allowing_unused_broker(failure)
         steps = [{"id": FAILURE_STEP, "at": time_text(at_us), **failure.action}, *failure.further_steps]
         if failure.lags:  # the crash follows this step, so that a seed moves both
             steps[0] = {"id": FAILURE_STEP, "after": f"followers-lag + {time_text(self._lag_us)}", **failure.action}
@@ -382,8 +389,9 @@ class _Generator:
             steps[:1] = self._window_steps(failure.action, failure.window, at_us)
         if failure.racing_member:
             steps[:1] = _heartbeat_steps(failure, at_us)
-        sparse = {} if failure.window else self._sparse
         steps += (_first_records(name, records, steps[0]["id"]) for name, records in sparse.items())
+        if needs_connections:
+            steps += (_opening_records(name, records, at_us) for name, records in sparse.items())
         steps = imported_cases.with_erased_storage(self._plan, steps)
         patch = {"duration": SETTLED, "steps": {step["id"]: step for step in (*steps, *self._least_duration())}}
         patch |= failure.changes
@@ -392,7 +400,7 @@ class _Generator:
         checks = [check for check in self._checks_under(kind) if _judges_records(check) or not failure.lags]
         if not failure.lags:
             self._require_scopes(checks, name, at_us, at_us + self._jitter_us + failure.lasts_us)
-        patch |= self._with_only(checks)
+        patch |= self._with_only(checks, self._moved_scopes(checks, failure, at_us))
         notes = list(failure.notes)
         if failure.window is not None and (slow := failure.window.slow_member):
             owner = self._plan.stated_name(slow)
@@ -403,10 +411,19 @@ class _Generator:
         verdicts = imported_cases.verdicts(self._plan, kind, checks)
         return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare, verdicts)
 
+    def _allowing_unused_broker(self, failure: _Failure) -> _Failure:
+        """Return a failure of connections that may hit nothing, if the clients may do without its broker."""
+        may_run_out = any(self._plan.stated_clients[name].count for name in self._sparse)
+        if may_run_out or not targets.may_have_unused_broker(self._plan):
+            return failure
+        return replace(failure, action=failure.action | {"optional": True})
+
+    def _window_wait_us(self, window: Window) -> int:
+        return _WINDOW_WAIT_US + 2 * (self._round_us + window.slow_work_us)
+
     def _window_steps(self, action: Step, window: Window, at_us: int) -> list[Step]:
         """Return the steps of a failure that waits for a window. An idle target has none, and fails all the same."""
-        timeout = time_text(_WINDOW_WAIT_US + 2 * (self._round_us + window.slow_work_us))
-        trigger = {"when": window.condition, "timeout": timeout, "on-timeout": "fire"}
+        trigger = {"when": window.condition, "timeout": time_text(self._window_wait_us(window)), "on-timeout": "fire"}
         if not window.slow_member:
             ready = {"id": "clients-ready", "at": time_text(at_us), "note": "The failure waits for its moment."}
             return [ready, {"id": FAILURE_STEP, "after": "clients-ready", **trigger, **action}]
@@ -435,7 +452,7 @@ class _Generator:
         omitted = [step["id"] for step in stated.get("steps", []) if step not in kept["steps"]]
         steps = dict.fromkeys(omitted) | {step["id"]: step for step in self._least_duration()}
         patch = {"duration": SETTLED, **({"steps": steps} if steps else {}), **self._unless_stated(_EVERY_CASE)}
-        return FailureCase(NO_FAILURE, NO_FAILURE, patch | self._with_only(checks))
+        return FailureCase(NO_FAILURE, NO_FAILURE, patch | self._with_only(checks, {}))
 
     def _unless_stated(self, defaults: Document) -> Document:
         return {key: value for key, value in defaults.items() if key not in self._document}
@@ -444,12 +461,34 @@ class _Generator:
         checks = (check for check in self._plan.checks if kind in self._under.get(check.id, [kind]))
         return [check for check in checks if not imported_cases.is_exempt(self._plan, kind, check)]
 
-    def _with_only(self, checks: Sequence[PlannedCheck]) -> Document:
+    def _with_only(self, checks: Sequence[PlannedCheck], scopes: Mapping[str, Document]) -> Document:
         """Return the patch that removes all other checks. A case is an ordinary scenario, so it has no `under`."""
         kept = {check.id for check in checks}
         changes: Document = {check.id: None for check in self._plan.checks if check.id not in kept}
         changes |= {name: {UNDER: None} for name in self._under if name in kept}
+        changes |= {name: changes.get(name, {}) | scope for name, scope in scopes.items()}
         return {"expect": changes} if changes else {}
+
+    def _moved_scopes(self, checks: Sequence[PlannedCheck], failure: _Failure, at_us: int) -> dict[str, Document]:
+        """Return a new scope for each check that could end while a failure waits for its window or a heartbeat.
+
+        Such a scope ends as long after the failure as it would if that came on time.
+        """
+        if failure.window is not None:
+            wait_us = self._window_wait_us(failure.window)
+        elif failure.racing_member:  # a heartbeat is due long before the session ends, which is about this long
+            wait_us = _WINDOW_WAIT_US + failure.lasts_us
+        else:
+            return {}
+        latest_us = at_us + self._jitter_us + wait_us + failure.lasts_us
+        stated = {check["id"]: check for check in self._document.get("expect", [])}
+        scopes = {}
+        for check in checks:
+            until = check.between[1] if check.between else None
+            if until is not None and not until.step and until.plus_us <= latest_us:
+                end = f"{FAILURE_STEP} + {time_text(until.plus_us - at_us)}"
+                scopes[check.id] = {"between": [stated[check.id]["between"][0], end]}
+        return scopes
 
     def _lag_steps(self, failure: _Failure, crash_us: int) -> list[Step]:
         """Return the steps before a crash with lagging followers.
@@ -491,6 +530,12 @@ def _heartbeat_steps(failure: _Failure, at_us: int) -> list[Step]:
 def _first_records(producer: str, records: int, after: str) -> Step:
     change = {"client": producer, "rate": f"{records}/s"}
     return {"id": f"first-records-{producer}", "after": after, "reconfigure": change, "for": "1s"}
+
+
+def _opening_records(producer: str, records: int, failure_us: int) -> Step:
+    """Return the step in which a producer connects to all its leaders. A later connection would not fall silent."""
+    change, at = {"client": producer, "rate": f"{records}/s"}, time_text(failure_us - _OPENING_US)
+    return {"id": f"opening-records-{producer}", "at": at, "reconfigure": change, "for": "1s"}
 
 
 def _judges_records(check: PlannedCheck) -> bool:

@@ -41,6 +41,7 @@ from fencepost.scenario.run.checks.watches import StepTimes, Watch, scope_of, wi
 
 CLIENTS_RECOVER = "clients-recover"
 CAPACITY_LIFTED = "when the duration ended, so the run does not show that it recovers within cluster/capacity"
+_NOT_SETTLED = "after 15 minutes, and the run had not settled. To run longer, write a time, such as `duration: 1h`"
 
 
 @dataclass(frozen=True, slots=True)
@@ -270,10 +271,23 @@ def unsettled_wait(found: Found) -> Doubt | None:
     if end is None or end.settlement is None or not found.holds:
         return None
     if wait := _first_that_could_break(found, end.settlement.still_open):
-        return Doubt(f"{wait.clause} after 15 minutes, and the run had not settled. State a longer `duration`")
+        return Doubt(f"{wait.clause} {_NOT_SETTLED}")
     if wait := _first_that_could_break(found, end.settlement.endless):
         return Doubt(f"{wait.no_end}, and a longer run could change this")
     return None
+
+
+def unsettled_run(found: Found) -> Doubt | None:
+    """The run reached its limit while something other than a wait could still change a check."""
+    check, end = found.check, found.run.end
+    if check is None or end is None or end.settlement is None or not found.is_decided:
+        return None
+    can_break = found.holds and check.kind in ("always", "never", "finally")
+    can_come_true = not found.holds and check.kind in ("sometimes", "eventually", "finally")
+    cause = end.settlement.lacking_records.get(check.id) if can_break or can_come_true else None
+    if can_break:
+        cause = cause or end.settlement.open_checks.get(check.id)
+    return Doubt(f"{cause} {_NOT_SETTLED}") if cause else None
 
 
 def _first_that_could_break(found: Found, waits: Sequence[UnfinishedWait]) -> UnfinishedWait | None:
@@ -464,6 +478,7 @@ DOUBTS: Sequence[Callable[[Found], Doubt | None]] = (
     skipped_record,
     endless_wait,
     unsettled_wait,
+    unsettled_run,
     running_timer,
     uncertain_outage,
     skipped_time,

@@ -47,6 +47,10 @@ class Settlement:
     endless: Sequence[UnfinishedWait] = ()
     still_open: Sequence[UnfinishedWait] = ()
     """What waited when the run reached its limit without having settled."""
+    open_checks: Mapping[str, str] = field(default_factory=dict)
+    """By check: what else was unsettled at that limit, and could break it."""
+    lacking_records: Mapping[str, str] = field(default_factory=dict)
+    """By check: the `count` that was unfinished at that limit, and could change it either way."""
 
 
 @dataclass(slots=True)

@@ -4,7 +4,7 @@ Once the steps are over, the load goes on until all of this has held for a few s
 
 - The cluster has noticed its failed nodes, and every group is stable with the members that run.
 - Each member that lost its coordinator has committed again, and each producer has met the failure in each partition.
-- The checks' scopes are covered.
+- The checks' scopes are covered, and each `count` that a check depends on has been sent.
 - Every backlog is gone or steady, or else has no bound.
 
 What the first two wait for may never happen, as without a quorum, so each gives up when its timeouts have passed. A
@@ -15,11 +15,12 @@ Growth shows nothing while the input is temporary: a producer has a `count`, or 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 from fencepost.analysis.cluster import unnoticed
+from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
 from fencepost.analysis.outages.queries.trends import (
@@ -50,6 +51,7 @@ from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
 from fencepost.scenario.run.checks.evaluation import Evaluation
 from fencepost.scenario.run.checks.run_end import Settlement
 from fencepost.scenario.run.checks.watches import scope_of
+from fencepost.scenario.run.phases.checked_counts import awaited_producers
 from fencepost.scenario.run.phases.overtime import REACTION_S, longest_timeout_s, timeout_of_waits_s
 from fencepost.scenario.workloads.clients import Workloads
 
@@ -107,12 +109,30 @@ class Settling:
                 self._steady_since_us = self._now_us
                 for history in self._histories.values():
                     history.restart_trend()
-            if is_changing or self._awaits_backlogs(behind, endless):
+            if is_changing or self._awaits_backlogs(behind, endless) or self._lacking_records(endless.values()):
                 unsettled_us = self._now_us
-        has_settled = self._now_us >= unsettled_us + _CALM_US
-        without_bound = [*endless.values(), *(map(_never_ending, self._checked_lags()) if has_settled else ())]
-        still_open = [] if has_settled else [*waiting_now(self._outages, self._now_us), *self._checked_lags()]
-        self._evaluation.end.settlement = Settlement(without_bound, still_open)
+        if self._now_us >= unsettled_us + _CALM_US:
+            settlement = Settlement([*endless.values(), *map(_never_ending, self._checked_lags())])
+        else:
+            settlement = self._at_limit(list(endless.values()))
+        self._evaluation.end.settlement = settlement
+
+    def _at_limit(self, endless: Sequence[UnfinishedWait]) -> Settlement:
+        still_open = [*waiting_now(self._outages, self._now_us), *self._checked_lags()]
+        causes = {check.id: cause for check in self._evaluation.checks if (cause := self._unsettled_for(check))}
+        return Settlement(endless, still_open, causes, self._lacking_records(endless))
+
+    def _unsettled_for(self, check: PlannedCheck) -> str:
+        """Return what has yet to happen that could break a check, apart from the end of a wait."""
+        end_us = scope_of(check, self._evaluation.observer.moments)[1]
+        if end_us is not None and end_us <= self._now_us:  # overtime covers the rest of any other scope
+            return ""
+        if self._awaits_cluster() and (nodes := self._unnoticed_nodes()):
+            return unnoticed.describe(nodes)
+        for group in self._running_members():
+            if self._is_about_group(check, group) and self._awaits_group(group) and self._is_due_to_rebalance(group):
+                return f"group {shown(group)} had yet to complete a rebalance"
+        return ""
 
     def _is_changing(self) -> bool:
         return (
@@ -150,8 +170,12 @@ class Settling:
         began_us = max(self._outages.last_fault_us() or 0, self._controller[1])
         if not faulted.isdisjoint(view.node_names()) and self._now_us < began_us + self._broker_session_us:
             return True
-        is_unnoticed = unnoticed.as_controller(view) or unnoticed.as_any_leader(view) or unnoticed.in_any_isr(view)
-        return bool(is_unnoticed) and not self._has_passed(longest_timeout_s(self._plan, ()), self._changed_us)
+        is_unnoticed = bool(self._unnoticed_nodes())
+        return is_unnoticed and not self._has_passed(longest_timeout_s(self._plan, ()), self._changed_us)
+
+    def _unnoticed_nodes(self) -> set[str]:
+        view = self._view
+        return unnoticed.as_controller(view) or unnoticed.as_any_leader(view) or unnoticed.in_any_isr(view)
 
     def _running_members(self) -> dict[str, list[str]]:
         members: dict[str, list[str]] = {}
@@ -175,6 +199,20 @@ class Settling:
         clients = (own.as_consumer.model_copy(update={"to": None}) for own in in_group)  # sends have their own backlog
         since_us = max(self._changed_us, self._evaluation.timers.last_removal_us([name]))
         return not self._has_passed(longest_timeout_s(self._plan, clients), since_us)
+
+    def _is_due_to_rebalance(self, name: str) -> bool:
+        group = self._view.groups.get(name)
+        is_rebalancing = group is not None and bool(group.state) and group.state not in _STABLE_STATES
+        return is_rebalancing or bool(unnoticed.in_group(self._view, name))
+
+    def _is_about_group(self, check: PlannedCheck, group: str) -> bool:
+        """Whether a check names a group or its members, or else is not limited to writes."""
+        if check.expression is None:
+            scopes = INVARIANTS[check.invariant or ""].scopes
+            return not scopes or "group" in scopes
+        names = (self._plan.names_of(client) for client in self._plan.clients)
+        subjects = check.expression.subjects
+        return not subjects or any(group in own and not subjects.isdisjoint(own) for own in names)
 
     # --- the records and the checks ---------------------------------------------------------------
 
@@ -200,14 +238,29 @@ class Settling:
         condition = check.expression
         if condition is None:
             return False
-        if self._outages.first_fault_us is None and any(map(self._lacks_records, condition.terms)):
+        if self._outages.first_fault_us is None and any(map(self._lacks_samples, condition.terms)):
             return True
         times_us = scope_of(check, self._evaluation.observer.moments)
         if check.kind == "eventually" and not condition.sensitivities:
             times_us = times_us[0], None
         return any(self._now_us <= time_us for time_us in times_us if time_us is not None)
 
-    def _lacks_records(self, term: Term) -> bool:
+    def _lacking_records(self, endless: Collection[UnfinishedWait]) -> dict[str, str]:
+        """Return the unfinished `count` that each check depends on, unless the records would wait for good."""
+        stuck = {wait.name for wait in endless if wait.kind == "producer"}
+        sending = {own.name for own in self._producers() if own.unsent.has_more} - stuck
+        observer, causes = self._evaluation.observer, {}
+        for check in self._evaluation.checks:
+            if check.expression is None or scope_of(check, observer.moments)[1] is not None:
+                continue
+            terms = [side.term for side in check.expression.sensitivities]
+            is_blocked = any(term.depends_on(wait, self._view) for term in terms for wait in endless)
+            awaited = sending.intersection(awaited_producers(self._plan, check.expression, observer.scope))
+            if awaited and not is_blocked:
+                causes[check.id] = f"{shown(min(awaited))} had not sent its `count`"
+        return causes
+
+    def _lacks_samples(self, term: Term) -> bool:
         """Whether a percentile is still just the maximum."""
         fraction = parse_quantile(term.options[0]) if term.function in ("delay", "latency") and term.options else None
         if fraction is None or fraction == 1:
