@@ -31,7 +31,7 @@ DEFINED_IN_SECTION = {
     "scenarios.md": ["Condition", "Copier", "Scope"],
     "experiments.md#sweeps": ["Sweep", "Threshold", "Window"],
     "why-and-tune.md#why": ["Harm", "Screened"],
-    "../testing-a-service.md": ["Baseline", "Sink"],
+    "../testing-a-service.md": ["Baseline", "Schedule", "Sink"],
     "failures.md#cases": ["Case"],
     "../kafka.md#safeguards": ["Safeguards"],
     "../scenarios.md": ["Scenario", "Variant"],
