@@ -17,7 +17,7 @@ from fencepost.analysis.account.of_partition import Partition, coordinator_of, c
 from fencepost.analysis.account.of_request import Requests, error_causes
 from fencepost.analysis.account.of_send import OpenTransaction, SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Overlap
-from fencepost.analysis.account.reason import Now, Reason, between
+from fencepost.analysis.account.reason import Now, Reason, between, grouped, node_of
 from fencepost.analysis.account.records import Record, appends_of, sent_record
 from fencepost.analysis.account.run import IndexedRun
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
@@ -63,6 +63,7 @@ class ReadWait:
         writers = {first.event.client for first, _ in self._transactions}
         self._writers = {name: OpenTransaction(run, name, end_us) for name in writers}
         self._reads = run.of(events.RecordConsumed, partition=record.partition)
+        self._reads_by_client = grouped(self._reads, node_of)
         self._unassigned_reader = self._reader_without_assignment(end_us)
         needs = self._replica_shortage, self._reader_need, self._response_need, self._work_need
         self._overlap = Overlap(self._wait, end_us, *needs)
@@ -148,7 +149,7 @@ class ReadWait:
         """Return the reader's work on an earlier record of the partition."""
         reader = self._reader(now)
         work_us = self._run.workload(reader, now.time_us).work_us
-        read = now.next(self._reads, lambda one: one.node == reader) if work_us else None
+        read = now.next(self._reads_by_client.get(reader, ())) if work_us else None
         return work_wait(self._run, now, reader) if read and not now.is_before(read.time_us - work_us) else None
 
     def _reader(self, now: Now) -> str:
