@@ -163,6 +163,12 @@ def test_unknown_check_limits_a_window_only_if_no_other_check_fails_there(formul
     assert change["too_low_breaks"] == named
 
 
+@pytest.mark.parametrize(("lowest_ms", "is_at_edge"), [(6000, False), (19000, True)])
+def test_window_that_ends_at_the_value_for_no_check_says_that_more_may_work(formulas, lowest_ms, is_at_edge):
+    output = formulas(f"--vary=session.timeout.ms={lowest_ms}..45000", pause_ms=0)[1]
+    assert ("values may work too" in output) == is_at_edge
+
+
 def test_cost_that_no_variant_shows_is_named(formulas):
     assert "no variant showed: a shorter pause removes a member from its group" in formulas(SESSION, pause_ms=0)[1]
 

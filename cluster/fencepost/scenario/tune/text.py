@@ -156,10 +156,12 @@ def _baseline_origins(result: TuneResult) -> Iterator[str]:
 
 
 def _window_basis(result: TuneResult) -> str:
-    variants = "every case of the failures" if result.failures else "every variant" if result.variants else "a run"
+    runs = "a plain run"
+    if result.failures or result.variants:
+        variants = "every case of the failures" if result.failures else "every variant"
+        runs = f"{variants} on {count(result.plain_seeds, 'seed')}"
     others = ", with the other settings as above" if len(result.changes) > 1 else ""
-    edges = f"Both edges of a window pass {variants} on {count(result.plain_seeds, 'seed')}{others}."
-    basis = f"{edges} Values between them were only sampled."
+    basis = f"Both edges of a window pass {runs}{others}. Values between them were only sampled."
     if any(map(_has_unmeasured_side, result.changes)):
         return f"{basis} Beyond an edge that names no check, values may work too."
     return basis
