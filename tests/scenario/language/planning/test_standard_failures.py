@@ -244,6 +244,46 @@ def test_follower_in_the_rack_of_a_reader_is_a_target():
     assert "broker-silent-b3" in names(patched(document, {"clients": {"reader": reader}}))
 
 
+@pytest.mark.parametrize(
+    ("replicas", "shop"),
+    [
+        ([["b4", "b3", "b1"], ["b1", "b2", "b5"]], {}),
+        ([["b1", "b2", "b3"], ["b1", "b2", "b5"]], {"partition": 1}),
+        ([["b1", "b3", "b5"]], {}),
+    ],
+)
+def test_follower_that_is_a_target_serves_records_to_the_reader(replicas, shop):
+    brokers = [{"id": f"b{number}", "rack": rack} for number, rack in enumerate("abcccaa", 1)]
+    topics = {"orders": {"partitions": None, "replication-factor": None, "replicas": replicas}}
+    document = example(
+        cluster={"brokers": None, "topics": topics},
+        clients={"shop": shop, "worker": None, "reader": {"consume": "orders", "config": {"client.rack": "c"}}},
+        expect=[],
+        failures=["broker-silent"],
+    )
+    document["cluster"]["brokers"] = brokers
+    assert "broker-silent-b5" in names(document)
+
+
+@pytest.mark.parametrize(
+    ("topic", "default", "is_replicated"),
+    [({"replication-factor": 3}, 1, True), ({}, 3, True), ({"replication-factor": 1}, 3, False), ({}, 1, False)],
+)
+def test_topic_that_a_step_creates_has_the_cases_of_its_replication_factor(topic, default, is_replicated):
+    def cases(**writer):
+        document = example(
+            cluster={"config": {"default.replication.factor": default}},
+            steps=[{"at": "0s", "create-topic": {"topic": "audit", **topic}}],
+            clients={"shop": {"produce": "audit", "starts": "1s", **writer}, "worker": None},
+            expect=[],
+            failures=["broker-crash"],
+        )
+        return [case.name for case in standard_failures(document).cases]
+
+    assert ("broker-crash-b1-lagging" in cases(acks=1)) == is_replicated
+    assert any(name.endswith("-unanswered") for name in cases(library="librdkafka")) == is_replicated
+
+
 def test_rack_of_a_client_that_has_no_node_is_named():
     assert "Rack x of shop has no node." in make_plan(example(clients={"shop": {"rack": "x"}}), "zone-crash-a").warnings
     without_racks = example(cluster=WITHOUT_RACKS["cluster"])
@@ -378,3 +418,12 @@ def test_overtime_cannot_be_turned_off():
 def test_real_backends_warn_of_timer_phases_only_if_the_user_states_them():
     assert "timer-phases" not in make_plan(EXAMPLE, "deploy-worker").simulator_keys
     assert "timer-phases" in make_plan(example(**{"timer-phases": "varied"}), "deploy-worker").simulator_keys
+
+
+def test_every_instance_is_a_target_if_it_reads_a_topic_that_a_step_creates():
+    document = example(
+        steps=[{"at": "0s", "create-topic": {"topic": "audit"}}],
+        clients={"worker": {"consume": "audit", "starts": "1s", "committed": None}},
+        failures=["consumer-crash"],
+    )
+    assert names(document) == [f"consumer-crash-worker-{number}" for number in (1, 2, 3)]

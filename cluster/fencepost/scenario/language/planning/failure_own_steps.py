@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
+from fencepost.base.config.configs import Configs
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.validation import topics_after
@@ -13,6 +15,13 @@ from fencepost.scenario.language.planning.plan import Plan, PlannedStep
 
 _PLACEMENT_VERBS = ("add-partitions", "elect", "reassign")
 _RETURN_VERBS = ("add-broker", "heal", "restart", "start")
+
+
+class TopicSize(NamedTuple):
+    """How many partitions a topic begins with, and how many replicas each has."""
+
+    partitions: int
+    replication_factor: int
 
 
 def own_steps(plan: Plan) -> list[PlannedStep]:
@@ -41,6 +50,20 @@ def created_partitions(plan: Plan, failure_us: int) -> list[tuple[str, int]]:
         if (operation := step.argument("create-topic")) and step.at is not None and step.at < failure_us:
             counts = topics_after(operation, counts)
     return [(topic, index) for topic, count in counts.items() for index in range(count)]
+
+
+def topic_size(plan: Plan, name: str | None) -> TopicSize:
+    """Return the size of a topic that is stated, or that a step creates."""
+    if stated := plan.scenario.cluster.topics.get(name or ""):
+        return TopicSize(stated.partitions, stated.replication_factor)
+    operations = (step.argument("create-topic") for step in plan.scenario.steps)
+    created = next((operation.spec() for operation in operations if operation and operation.topic == name), None)
+    if created is None:
+        return TopicSize(1, 1)
+    if created.replication_factor > 0:
+        return TopicSize(created.partitions, created.replication_factor)
+    configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
+    return TopicSize(created.partitions, configs.integer("default.replication.factor"))
 
 
 def downed_nodes(plan: Plan, failure_us: int) -> set[str] | None:

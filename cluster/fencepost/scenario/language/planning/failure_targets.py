@@ -18,6 +18,7 @@ from fencepost.scenario.language.planning.failure_own_steps import (
     changes_brokers,
     created_partitions,
     downed_nodes,
+    topic_size,
 )
 from fencepost.scenario.language.planning.plan import Plan
 
@@ -56,8 +57,7 @@ def running_clients(plan: Plan) -> dict[str, Client]:
 
 def written_partitions(plan: Plan, client: Client) -> list[int]:
     """Return the partitions of its topic that a producer or copier writes to."""
-    topic = plan.scenario.cluster.topics.get(client.writes or "")
-    count = 1 if topic is None else topic.partitions
+    count = topic_size(plan, client.writes).partitions
     if client.partition is not None:
         return [client.partition]
     if client.ignores_keys:
@@ -127,7 +127,7 @@ def _used_partitions(plan: Plan, topic: str) -> list[set[int]]:
         # A sticky producer stays on one partition, which may be any of them.
         used += [{index} for index in written] if writer.partitioner == "sticky" else [set(written)]
     used += [{client.partition} for client in clients if topic in client.read_topics and client.partition is not None]
-    return used or [set(range(plan.scenario.cluster.topics[topic].partitions))]
+    return used or [set(range(topic_size(plan, topic).partitions))]
 
 
 def broker_targets(plan: Plan, failure_us: int) -> list[Target]:
@@ -158,11 +158,22 @@ def _read_followers(plan: Plan) -> list[str]:
     for client in running_clients(plan).values():
         rack = client.merged_config.get("client.rack")
         local = [broker.name for broker in plan.cluster.brokers if rack and broker.rack == rack]
-        for topic in map(plan.scenario.cluster.topics.get, client.read_topics):
-            is_stated = topic is not None and bool(topic.replicas)
-            followers = {name for replicas in topic.replicas for name in replicas[1:]} if topic else ()
-            names += [name for name in local if name in followers][:1] if is_stated else local
+        for topic in client.read_topics if local else ():
+            names += _local_followers(plan, topic, local)
     return names
+
+
+def _local_followers(plan: Plan, name: str, local: list[str]) -> list[str]:
+    """Return the `local` followers of a partition that each client uses. A local leader serves its readers itself."""
+    topic = plan.scenario.cluster.topics.get(name)
+    if topic is None or not topic.replicas:
+        return local
+    followers: list[str] = []
+    for partitions in _used_partitions(plan, name):
+        used = (topic.replicas[index] for index in sorted(partitions))
+        remote = (replicas for replicas in used if replicas[0] not in local)
+        followers += next(filter(None, ([own for own in local if own in replicas] for replicas in remote)), [])
+    return followers
 
 
 def leaders_written_by(plan: Plan, writer: Client) -> list[Target]:
@@ -294,10 +305,10 @@ def may_be_idle(plan: Plan, member: Client) -> bool:
         return False
     clients = running_clients(plan).values()
     size = sum(client.group == member.group for client in clients)
-    topics = plan.scenario.cluster.topics
-    for name in topics.keys() & member.read_topics:
-        has_idle_partition = len(set().union(*_used_partitions(plan, name))) < topics[name].partitions
+    for name in member.read_topics:
+        partitions = topic_size(plan, name).partitions
+        has_idle_partition = len(set().union(*_used_partitions(plan, name))) < partitions
         has_sticky_writer = any(client.writes == name and client.partitioner == "sticky" for client in clients)
-        if has_idle_partition or has_sticky_writer or topics[name].partitions < size:
+        if has_idle_partition or has_sticky_writer or partitions < size:
             return True
     return False

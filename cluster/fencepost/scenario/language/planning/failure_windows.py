@@ -14,6 +14,7 @@ from fencepost.scenario.language.keys.client_configs import heartbeat_and_sessio
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import value_in_effect
 from fencepost.scenario.language.planning import failure_targets as targets
+from fencepost.scenario.language.planning.failure_own_steps import topic_size
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
 from fencepost.scenario.language.planning.plan import Plan
 
@@ -128,8 +129,7 @@ def _unanswered(writer: str, brokers: str) -> Window:
 def _may_duplicate(plan: Plan, writer: Client, *, keeps_leader: bool) -> bool:
     if writer.is_idempotent or writer.acks == 0:
         return False
-    topic = plan.scenario.cluster.topics.get(writer.writes or "")
-    is_replicated = topic is None or topic.replication_factor > 1
+    is_replicated = topic_size(plan, writer.writes).replication_factor > 1
     return keeps_leader or (writer.acks == "all" and is_replicated)
 
 

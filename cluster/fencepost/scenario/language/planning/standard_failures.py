@@ -25,7 +25,7 @@ from fencepost.scenario.language.planning import failure_targets as targets
 from fencepost.scenario.language.planning import failure_windows as windows
 from fencepost.scenario.language.planning import imported_cases
 from fencepost.scenario.language.planning.failure_documents import without_failure, without_under
-from fencepost.scenario.language.planning.failure_own_steps import started_clients
+from fencepost.scenario.language.planning.failure_own_steps import started_clients, topic_size
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
 from fencepost.scenario.language.planning.failure_windows import Window
 from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
@@ -305,8 +305,7 @@ class _Generator:
         return [client for client in self._clients.values() if self._is_replicated(client.produce)]
 
     def _is_replicated(self, topic: str | None) -> bool:
-        topics = self._plan.scenario.cluster.topics
-        return topic in topics and topics[topic].replication_factor > 1
+        return topic_size(self._plan, topic).replication_factor > 1
 
     def _hits_brokers(self, kind: StandardKind, failure: _Failure) -> bool:
         racks = {broker.rack for broker in self._plan.cluster.brokers if not broker.joins_later}
