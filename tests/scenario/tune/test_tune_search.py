@@ -471,6 +471,17 @@ def test_finding_says_why_each_candidate_was_dropped():
     assert dropped.settings != assignments_of(finding.configuration)
 
 
+def test_other_target_of_a_failing_kind_gets_its_late_seeds_before_other_kinds():
+    def follower(session, seed, **_):
+        return [under("reads", 2 * session if seed == 17 else 20000, 30000)]
+
+    model = one_kind(follower=follower, other=lambda **_: [under("reads", 20000, 30000)])
+    model.failure_kinds["other"] = "other"
+    (dropped,) = model.solve().dropped
+    wasted = [run.case for run in model.trials if run.assignments == dropped.settings]
+    assert dropped.variant == "follower" and [case.seed for case in wasted if case.variant == "other"] == [1]
+
+
 def test_each_fact_that_a_stage_establishes_selects_one_stage():
     established = {fact for stage in STAGES for fact in stage.establishes}
     assert Counter(stage.assumes for stage in STAGES) == Counter(established - {Fact.DONE} | {Fact.NOTHING})

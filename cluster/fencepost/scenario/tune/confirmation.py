@@ -43,7 +43,7 @@ class Confirmation:
             (self._tight_suspects, EARLY_SEEDS),
             (self._failing_or_untried_as_written, 1),
             (self._all, 1),
-            (self._tight_suspects, every_seed),
+            (self._tight_suspects_and_their_kinds, every_seed),
             (self._all, BRIEF_SEEDS),
             (self._near_limits, EARLY_SEEDS),
             (self._near_limits, every_seed),
@@ -74,6 +74,12 @@ class Confirmation:
 
     def _tight_suspects(self) -> _Variants:
         return self._tight(self._suspect())
+
+    def _tight_suspects_and_their_kinds(self) -> _Variants:
+        """A rare failure of one target can strike another target of that kind on a later seed."""
+        suspects = self._suspect()
+        kinds = {self._kinds[each] for each in suspects if each in self._kinds}
+        return self._tight([each for each in self._all() if each in suspects or self._kinds.get(each) in kinds])
 
     def _near_limits(self) -> _Variants:
         """The needed variants, without the brief kinds of failure."""
