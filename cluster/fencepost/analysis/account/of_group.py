@@ -337,6 +337,8 @@ class GroupWait:
         removal = now.next(self._removals, lambda one: one.event.client == client)
         if removal and (done is None or removal.time_us < done.time_us):  # `removal_events` explains that
             return []
+        if removal and removal.time_us - decision.time_us < _TOGETHER_US:  # its request to leave is on its way
+            return []
         return list(self._late_poll("poll-timeout", decision, decision))[-1:]
 
     def _process(self, now: Now, member: str, client: str) -> str:
