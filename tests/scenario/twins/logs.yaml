@@ -19,7 +19,7 @@ steps:
 variants:
   twin:
     patch:
-      cluster: {topics: {prices: {config: {cleanup.policy: delete, max.message.bytes: 500}}}}
+      cluster: {topics: {orders: {partitions: 2}, prices: {config: {cleanup.policy: delete, max.message.bytes: 500}}}}
       clients: {feed: {size: 1KB}, job: {abort-every: 1}}
       steps: {trim: null, move: null}
 expect:
@@ -32,3 +32,5 @@ expect:
   - {always: "errors(feed, MESSAGE_TOO_LARGE) == 0"}
   - {always: bytes(feed) <= 10000}
   - {sometimes: txn-state(job) == CompleteCommit}
+  - {always: txn-partitions(job) <= 1}
+  - {sometimes: unanswered(feed) > 0}

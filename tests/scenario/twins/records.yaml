@@ -22,6 +22,7 @@ variants:
       steps: {split: {for: 3s}}
 expect:
   - {always: zombie-leader(orders-0) == none}
+  - {never: commit-lag(worker) < 0}
   - {finally: lost == 0}
   - {finally: duplicates == 0}
   - {finally: no-lost-acks}

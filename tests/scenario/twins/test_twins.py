@@ -82,4 +82,4 @@ def test_every_kind_of_check_has_a_twin_in_every_scope():
     on_invariants = {("always", True, scope) for scope in scopes}
     assert forms == {*on_conditions, *on_invariants, ("finally", False, 0), ("finally", True, 0)}
     keys = {key for name in NAMES for check in document(name)["expect"] for key in check}
-    assert {field.rstrip("_") for field in Check.model_fields} - keys == {"verdict", "optional"}
+    assert {field.rstrip("_") for field in Check.model_fields} - keys == {"verdict", "optional", "under"}
