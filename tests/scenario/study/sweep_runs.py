@@ -100,7 +100,11 @@ def variants_of(results):
     """Return the outcomes of a study that ran each of some results' variants once."""
     cases = [
         Combination(
-            result.variant, backend=result.target, changes=result.changes, varied=result.varied, seed_offset=row
+            result.variant,
+            backend=result.target or "sim",
+            changes=result.changes,
+            varied=result.varied,
+            seed_offset=row,
         )
         for row, result in enumerate(results)
     ]
