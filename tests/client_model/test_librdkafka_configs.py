@@ -11,7 +11,7 @@ from fencepost.scenario.language.keys.client_configs import ignored_client_confi
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import counterpart, definition, value_in_effect
 from fencepost.scenario.language.keys.librdkafka_configs import PROPERTIES
-from fencepost.scenario.run.backends.launch import require_backend
+from fencepost.scenario.language.planning.target_support import require_backend
 from fencepost.scenario.workloads.libraries.librdkafka_model import consumer_config, producer_config
 
 PRODUCER, MEMBER = "produce: orders", "consume: orders, group: g"

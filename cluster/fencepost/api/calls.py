@@ -25,10 +25,11 @@ from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.keys.failures import FAILURES, KINDS
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan, with_failures
+from fencepost.scenario.language.planning.target_support import World
 from fencepost.scenario.language.project_file import located, read_scenario
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.library import scenario_file
-from fencepost.scenario.run.backends.launch import World, replay_command, run_in
+from fencepost.scenario.run.backends.launch import replay_command, run_in
 from fencepost.scenario.run.output.records import records_of
 from fencepost.scenario.run.phases.runner import Run
 from fencepost.scenario.study.answer.answering import answer_of

@@ -24,8 +24,8 @@ from .language.planning.planner import make_all_plans as make_all_plans
 from .language.planning.planner import make_plan as make_plan
 from .language.planning.planner import standard_failures as standard_failures
 from .language.planning.planner import with_failures as with_failures
+from .language.planning.target_support import World as World
 from .language.validation_errors import line_of as line_of
-from .run.backends.launch import World as World
 from .run.backends.launch import run_in as run_in
 from .run.backends.launch import run_in_simulation as run_in_simulation
 from .run.backends.launch import run_on_processes as run_on_processes

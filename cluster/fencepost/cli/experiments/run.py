@@ -283,7 +283,7 @@ def _with_version_of(kafka: Path | None, request: StudyRequest, plans: list[Plan
 
 def _require_own_cluster(study: Study) -> None:
     """Raise ScenarioError before the first run if a later one needs what a user's own Kafka cluster lacks."""
-    from fencepost.scenario.run.backends.launch import require_backend
+    from fencepost.scenario.language.planning.target_support import require_backend
 
     for plan, backend in product(study.plans, study.backends):
         require_backend(plan, backend, is_attached=True)

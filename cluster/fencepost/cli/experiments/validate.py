@@ -73,7 +73,7 @@ def _backends(plans: Sequence[Plan], on: str | None) -> Sequence[World]:
 
 def _check_backends(plans: Sequence[Plan], on: str | None) -> None:
     """Raise ScenarioError as `run` would. A variant with its own `only` is checked on those backends."""
-    from fencepost.scenario.run.backends.launch import require_backend
+    from fencepost.scenario.language.planning.target_support import require_backend
 
     for plan in plans:
         has_own = plan.scenario.only and plan.scenario.only != plans[0].scenario.only

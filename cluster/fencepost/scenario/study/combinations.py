@@ -13,10 +13,10 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, read_value
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
+from fencepost.scenario.language.planning.target_support import World
 from fencepost.scenario.language.programs.secret_values import saved_labels
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.language.setting_values import known_values, stated_value
-from fencepost.scenario.run.backends.launch import World
 from fencepost.scenario.study.ranges.values import ValueRange, parse_range
 from fencepost.scenario.study.variations import Variation, override_warning, value_text
 

@@ -16,7 +16,7 @@ from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import has_failures, make_all_plans, make_plan
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.planning.step_jitter import movable_steps
-from fencepost.scenario.run.backends.launch import World, require_backend
+from fencepost.scenario.language.planning.target_support import World, require_backend
 from fencepost.scenario.run.checks.checked_figures import compared_figures
 from fencepost.scenario.study.cases import ChosenFailures, choose_failures
 from fencepost.scenario.study.combinations import (

@@ -11,9 +11,9 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_all_plans, make_plan, standard_failures
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
+from fencepost.scenario.language.planning.target_support import require_backend
 from fencepost.scenario.language.planning.what_if import WHAT_IF, describes_failure
 from fencepost.scenario.language.setting_names import full_paths
-from fencepost.scenario.run.backends.launch import require_backend
 from fencepost.scenario.study.combinations import COMBINATIONS_MAX, check_values
 from fencepost.scenario.study.pools.choice import Pool
 from fencepost.scenario.study.ranges.search import CONFIRMING_SEEDS_MIN

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import replace
+from typing import Literal, get_args
 
 from fencepost.base.config.configs import OWN_NAMES
 from fencepost.base.config.quorum import INITIAL_VOTERS
@@ -15,8 +16,22 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.keys.library_configs import model_refusal
 from fencepost.scenario.language.planning.plan import Plan
 
+World = Literal["sim", "local", "docker", "kafka"]
+
 _BY_FEATURE = (ELR_CONFIG, *INITIAL_LEVEL_CONFIGS.values(), INITIAL_VOTERS)
 """Fencepost configs that correspond to options of `kafka-storage format`."""
+
+
+def require_backend(plan: Plan, world: World, *, is_attached: bool = False) -> None:
+    """Raise ScenarioError if a plan cannot run on a backend. `is_attached`: the cluster is the user's own."""
+    if world not in get_args(World):
+        raise ScenarioError([f"unknown backend {world!r}: choose {' or '.join(get_args(World))}"])
+    only = plan.scenario.only
+    if only and world not in only:
+        raise ScenarioError([f"{plan.scenario.name} is for {' and '.join(only)} only, not for {world}"])
+    problems = unsupported_features(plan, world, is_attached=is_attached)
+    if problems:
+        raise ScenarioError(problems)
 
 
 def _unmodeled_clients(plan: Plan) -> list[str]:

@@ -15,7 +15,7 @@ from dataclasses import replace
 from functools import cache, partial
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Literal, TypeVar, get_args
+from typing import Any, TypeVar
 
 from fencepost.analysis.report.remarks import remarks_of
 from fencepost.analysis.verdicts import RUN_VERDICTS
@@ -27,14 +27,14 @@ from fencepost.lab.targets.sim import SimTarget, latency_of
 from fencepost.lab.targets.trace_recording import TraceRecording
 from fencepost.runtime.collector import collection_postponed
 from fencepost.runtime.sim import Simulation, SimulationResult, run_simulation
-from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan
 from fencepost.scenario.language.planning.target_support import (
+    World,
     ignored_on_kafka,
+    require_backend,
     require_release,
-    unsupported_features,
     with_few_controllers,
 )
 from fencepost.scenario.language.programs.broker_secrets import with_broker_secrets
@@ -45,8 +45,6 @@ from fencepost.scenario.run.phases.overtime import SIMULATED_S_MAX
 from fencepost.scenario.run.phases.runner import ModelListener, Recorder, Run, record_plan, run_plan
 from fencepost.scenario.workloads.libraries import library_of
 from fencepost.server.restart_times import RECOVERY_RATE, SHUTDOWN_TIME, STARTUP_TIME
-
-World = Literal["sim", "local", "docker", "kafka"]
 
 AFTER_FAULTS_S_MAX = 1_200.0
 """The virtual seconds allowed for startup, recovery and read-back together before the simulation times out."""
@@ -101,18 +99,6 @@ def run_in(
     if world == "docker":
         return run_on_containers(plan, seed, replay, on_event, image=image)
     return run_on_processes(plan, seed, replay, on_event)
-
-
-def require_backend(plan: Plan, world: World, *, is_attached: bool = False) -> None:
-    """Raise ScenarioError if a plan cannot run on a backend. `is_attached`: the cluster is the user's own."""
-    if world not in get_args(World):
-        raise ScenarioError([f"unknown backend {world!r}: choose {' or '.join(get_args(World))}"])
-    only = plan.scenario.only
-    if only and world not in only:
-        raise ScenarioError([f"{plan.scenario.name} is for {' and '.join(only)} only, not for {world}"])
-    problems = unsupported_features(plan, world, is_attached=is_attached)
-    if problems:
-        raise ScenarioError(problems)
 
 
 def replay_command(file: Path, on: str, seed: int, variant: str | None, overrides: Sequence[str]) -> str:
