@@ -587,6 +587,8 @@ def test_short_option_without_a_login_is_saved_as_it_is(monkeypatch, command):
         "glcbt-eyJexample00example00.eyJexample.",
         "glpat-Example0Example0.01.",
         "glrt-t1_Example0Example0Example0.",
+        "v4.local.",
+        "v2.public.Example0Example0Example0.",
         "gldt-",
         "glptt-",
         "gloas-",

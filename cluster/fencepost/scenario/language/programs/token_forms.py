@@ -49,6 +49,7 @@ _BODIES = {
         r"gl(?:oas|dt|rtr?|cbt|ptt|ft|imt|agent|wt|soat|ffct)-",
         r"ya29\.(?:[\w-]{1,19}\.)?",  # Google. A service account's token begins with `ya29.c.`
         r"hv[brs]\.",  # Vault
+        r"v[1-4]\.(?:local|public)\.",  # PASETO, which may end with a footer
     ),
 }
 """The prefixes that each kind of body may follow."""
