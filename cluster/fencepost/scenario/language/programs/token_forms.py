@@ -49,8 +49,9 @@ _BODIES = {
         r"gl(?:oas|dt|rtr?|cbt|ptt|ft|imt|agent|wt|soat|ffct)-",
         r"ya29\.(?:[\w-]{1,19}\.)?",  # Google. A service account's token begins with `ya29.c.`
         r"hv[brs]\.",  # Vault
-        r"v[1-4]\.(?:local|public)\.",  # PASETO, which may end with a footer
     ),
+    # PASETO. A payload has at least 40 bytes, which sets it apart from a topic such as `v1.public.orders`.
+    rf"[\w-]{{54,}}{_DOTTED}": (r"v[1-4]\.(?:local|public)\.",),
 }
 """The prefixes that each kind of body may follow."""
 
