@@ -114,6 +114,15 @@ def test_counts_in_a_link_show_the_zones_that_they_run_in(counts: str) -> None:
     assert [{broker.rack for broker in plan.cluster.brokers} for plan in plans_of(form["query"])] == [{"a", "b"}] * 2
 
 
+@pytest.mark.parametrize(("edits", "racks"), [([], "abab"), ([typed("cluster/zones", "0")], "")])
+def test_count_in_a_variant_shows_the_zones_that_it_runs_in(edits: list[Any], racks: str) -> None:
+    text = ZONED.replace(", capacity: 1GB", "") + "variants: {four: {patch: {cluster: {brokers: 4}}}}\n"
+    form = form_after(Source(text=text, variant="four").query, *edits)
+    (plan,) = plans_of(form["query"])
+    assert [broker.rack for broker in plan.cluster.brokers] == (list(racks) or [""] * 4)
+    assert settings(form)["cluster/zones"]["values"] == [str(len(set(racks)))]
+
+
 def test_compared_counts_label_their_rows() -> None:
     form = form_after(IN_ZONES, typed("cluster/brokers", "2, 4"))
     assert [each.values for each in open_draft(parse_source(form["query"])).study().combinations] == [("2",), ("4",)]

@@ -1,8 +1,11 @@
-"""A count that an option gives to nodes with racks keeps them spread over those racks."""
+"""A count that an option or a patch gives to nodes with racks keeps them spread over those racks."""
+
+import json
 
 import pytest
 
 from fencepost.scenario import ScenarioError, make_plan, read_document
+from fencepost.scenario.language.project_file import located
 
 ZONED = read_document("""
 lab: v2
@@ -14,8 +17,8 @@ cluster:
 """)
 
 
-def racks(*overrides, document=ZONED):
-    cluster = make_plan(document, None, overrides).document["cluster"]
+def racks(*overrides, document=ZONED, variant=None):
+    cluster = make_plan(document, variant, overrides).document["cluster"]
     lists = (
         [{}] * nodes if isinstance(nodes, int) else nodes for nodes in (cluster["brokers"], cluster["controllers"])
     )
@@ -46,3 +49,34 @@ def test_count_adds_no_racks():
 def test_invalid_count_is_rejected(value):
     with pytest.raises(ScenarioError, match="brokers"):
         racks(f"brokers={value}")
+
+
+def with_variant(cluster, document=ZONED):
+    return document | {"variants": {"other": {"patch": {"cluster": cluster}}}}
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({"brokers": 6}, ("abcabc", "a")),
+        ({"controllers": 3}, ("abc", "abc")),
+        ({"brokers": 2, "controllers": 3}, ("ab", "aba")),
+        ({"brokers": [{"id": "b1"}, {"id": "b2"}]}, ("--", "a")),
+        ({"combined": True, "controllers": 3}, ("abc", "---")),
+    ],
+)
+def test_variant_and_project_file_change_the_nodes_as_options_do(tmp_path, changes, expected):
+    (tmp_path / "dev.yaml").write_text(json.dumps(ZONED))
+    over_file = {"from": "dev.yaml", **changes}
+    plain = ZONED | {"cluster": {}}
+    assert racks(*(f"cluster/{key}={json.dumps(value)}" for key, value in changes.items())) == expected
+    assert racks(document=with_variant(changes), variant="other") == expected
+    assert racks(document=located(ZONED | {"cluster": over_file}, tmp_path)) == expected
+    assert racks(document=located(with_variant(over_file, plain), tmp_path), variant="other") == expected
+
+
+def test_variant_with_a_project_file_without_racks_gets_none(tmp_path):
+    (tmp_path / "dev.yaml").write_text(json.dumps(ZONED | {"cluster": {"brokers": 2, "controllers": 1}}))
+    (tmp_path / "prod.yaml").write_text(json.dumps(ZONED))
+    document = with_variant({"from": "dev.yaml"}, ZONED | {"cluster": {"from": "prod.yaml"}})
+    assert racks(document=located(document, tmp_path), variant="other") == ("--", "-")

@@ -13,9 +13,10 @@ from pathlib import Path
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.document import Document, patch_between, patched, read_document
+from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.keys.cluster import FROM
 from fencepost.scenario.language.keys.config_from import CONFIG_FROM
+from fencepost.scenario.language.node_counts import cluster_patch, with_patch
 from fencepost.scenario.language.reduced_imports import reduction_notice
 from fencepost.scenario.language.topic_paths import with_absolute_paths
 from fencepost.scenario.language.validation_errors import line_of
@@ -55,10 +56,10 @@ def located(
         match variant:
             case {"patch": {"cluster": {"from": file, **changes}}}:
                 try:
-                    wanted = patched(_merged(own | {FROM: file}, folder, readers, on_reduction), changes)
+                    wanted = _changed(_merged(own | {FROM: file}, folder, readers, on_reduction), changes)
                 except ScenarioError as error:
                     raise ScenarioError([f"variant {name}: {problem}" for problem in error.problems]) from None
-                patch = variant["patch"] | {"cluster": patch_between(document.get("cluster", {}), wanted)}
+                patch = variant["patch"] | {"cluster": cluster_patch(document.get("cluster", {}), wanted)}
                 variants[name] = variant | {"patch": patch}
     return document | {"variants": variants}
 
@@ -112,10 +113,14 @@ def _merged(own: Document, folder: Path, readers: tuple[Path, ...], on_reduction
         raise ScenarioError([f"cluster/{FROM}: name one file, such as ../dev.yaml"])
     try:
         _, stated = _read_project(folder / file, readers, on_reduction)
-        cluster: Document = patched(stated, changes)
+        return _changed(stated, changes)
     except ScenarioError as error:
         raise ScenarioError([f"cluster/{FROM}: {problem}" for problem in error.problems]) from None
-    return cluster
+
+
+def _changed(cluster: Document, changes: Document) -> Document:
+    changed: Document = with_patch({"cluster": cluster}, {"cluster": changes})["cluster"]
+    return changed
 
 
 def _in_file(path: Path, text: str, problem: str) -> str:

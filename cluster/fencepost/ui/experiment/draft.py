@@ -24,6 +24,7 @@ from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
+from fencepost.scenario.language.node_counts import with_patch
 from fencepost.scenario.language.planning.failure_documents import sets_failures, with_early_overrides, with_long_form
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.setting_names import full_paths, with_setting
@@ -77,7 +78,7 @@ class ExperimentDraft:
             variants = check_schema(with_failures(document, changes)).variants
             if variant not in variants:
                 raise ScenarioError([f"unknown variant {variant!r}"])
-            document = patched(document, variants[variant].patch | {FAILURES: None})
+            document = with_patch(document, variants[variant].patch | {FAILURES: None})
             changes = tuple(filterfalse(sets_failures, changes))
         return reduce(with_setting, changes, document)
 

@@ -13,7 +13,7 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario import Document, ScenarioError
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.keys.cluster import ClusterSection
-from fencepost.scenario.language.node_counts import Nodes, in_racks, is_listed, node_name, racks_of, resized
+from fencepost.scenario.language.node_counts import Nodes, in_racks, is_listed, numbered, racks_of, resized
 from fencepost.scenario.language.setting_values import stated_value
 from fencepost.ui.experiment.draft import ExperimentDraft
 from fencepost.ui.experiment.scenario_text import one_value
@@ -117,7 +117,7 @@ def _as_list(path: str, value: Any) -> Nodes:
         return list(value)
     if not (total := _default_count(path) if value is None else _count(str(value))):
         raise LabError(f"{value} is not a number of {_key(path)}.", "Correct that first.", USAGE)
-    return [{"id": node_name(_key(path), number)} for number in range(1, total + 1)]
+    return numbered(_key(path), total)
 
 
 def _count(text: str) -> int | None:

@@ -24,7 +24,7 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.client_files.precedence import check_settled, without_replaced
 from fencepost.scenario.language.conditions.expressions import Vocabulary
 from fencepost.scenario.language.default_ids import with_default_ids
-from fencepost.scenario.language.document import Document, patched
+from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.client_configs import check_client
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.cluster import PREFILL, ClusterSection, Network, Topic
@@ -33,6 +33,7 @@ from fencepost.scenario.language.keys.field_types import IDENTIFIER, VerdictWord
 from fencepost.scenario.language.keys.legacy import legacy_properties
 from fencepost.scenario.language.keys.library_configs import definition
 from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, check_schema
+from fencepost.scenario.language.node_counts import with_patch
 from fencepost.scenario.language.planning.accepted_outages import without_accepted_waits
 from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.failure_documents import (
@@ -92,7 +93,7 @@ def _variant_plan(document: Document, variant: str | None, overrides: tuple[str,
     if variant not in base.variants:
         raise ScenarioError([f"unknown variant {variant!r}{did_you_mean(variant, base.variants)}"])
     try:
-        return _made_plan(patched(document, base.variants[variant].patch), base, variant, overrides)
+        return _made_plan(with_patch(document, base.variants[variant].patch), base, variant, overrides)
     except ScenarioError as error:
         raise ScenarioError([f"variant {variant}: {problem}" for problem in error.problems]) from None
 
