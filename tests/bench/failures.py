@@ -13,10 +13,11 @@ import sys
 import time
 
 from fencepost.runtime.worker import silence_clients
-from fencepost.scenario import make_plan, read_document, run_in_simulation, standard_failures
+from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.planning.standard_failures import SEEDS
 from fencepost.scenario.library import known_scenario
+from fencepost.scenario.study.study import StudyRequest, cases_of
 
 EXAMPLE = read_document(known_scenario("game-day").path.read_text())
 
@@ -33,12 +34,16 @@ SIZES = {"example": (EXAMPLE, 120), "large": (patched(EXAMPLE, LARGE), 480)}
 """Each scenario with its target in CPU seconds: one minute and four minutes on two cores."""
 
 
+def case_count(document):
+    return len(cases_of(StudyRequest(document=document)).plans)
+
+
 def measure(name):
     document, target_s = SIZES[name]
-    started, cases = time.process_time(), standard_failures(document).cases
+    started, cases = time.process_time(), cases_of(StudyRequest(document=document)).plans
     for case in cases:
         for seed in range(1, 1 + SEEDS):
-            run_in_simulation(make_plan(document, case.name), seed, "")
+            run_in_simulation(make_plan(document, case.variant), seed, "")
             gc.collect()
     cpu_s = time.process_time() - started
     print(f"| {name} | {len(cases)} | {cpu_s:.0f} | {target_s} |", flush=True)
@@ -52,9 +57,9 @@ def main(*selected):
     silence_clients()
     print("| size | cases | CPU, s | target |\n| --- | ---: | ---: | ---: |")
     missed = [name for name in selected or SIZES if not measure(name)]
-    thirty = len(standard_failures(patched(EXAMPLE, {"cluster": {"brokers": brokers(30)}})).cases)
+    thirty = case_count(patched(EXAMPLE, {"cluster": {"brokers": brokers(30)}}))
     print(f"| example with 30 brokers | {thirty} | | |")
-    if thirty > len(standard_failures(EXAMPLE).cases):
+    if thirty > case_count(EXAMPLE):
         missed.append("30 brokers")
     if missed:
         sys.exit(f"Missed: {', '.join(missed)}")

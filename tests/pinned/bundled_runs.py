@@ -16,6 +16,7 @@ from fencepost.scenario import Plan, make_all_plans, read_document, run_in_simul
 from fencepost.scenario.library import known_scenario
 from fencepost.scenario.run.output.capture import MessageStore, capture_run
 from fencepost.scenario.run.phases.runner import Run
+from fencepost.scenario.study.used_brokers import Rehearsals, used_brokers
 
 INCIDENTS_WITH_MESSAGES = (
     "controller-with-new-disk",
@@ -63,7 +64,8 @@ def about(*names):
 @cache
 def plans_of(name):
     """Return a scenario's plans by variant. That of the scenario as written is the first, and has the key None."""
-    plans = make_all_plans(read_document(known_scenario(name).path.read_text(encoding="utf-8")))
+    document = read_document(known_scenario(name).path.read_text(encoding="utf-8"))
+    plans = make_all_plans(document, brokers=used_brokers(Rehearsals(document, [()], range(1, 2))))
     return {plan.variant: plan for plan in plans}
 
 

@@ -23,6 +23,7 @@ from fencepost.runtime.worker import Worker, report_progress
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.keys.failures import FAILURES, KINDS
+from fencepost.scenario.language.planning.broker_targets import any_broker
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_plan, with_failures
 from fencepost.scenario.language.planning.target_support import World
@@ -38,6 +39,7 @@ from fencepost.scenario.study.outcome_set import OutcomeSet
 from fencepost.scenario.study.ranges.values import is_range
 from fencepost.scenario.study.running import Done, Job, Launch, Workers, run_study, simulate
 from fencepost.scenario.study.study import Study, StudyRequest, plan_study
+from fencepost.scenario.study.used_brokers import used_brokers
 from fencepost.scenario.study.variations import settled_by, value_text, variations_of
 from fencepost.scenario.tune.finding import Finding
 from fencepost.scenario.tune.problem import Problem
@@ -62,15 +64,17 @@ def run(
     `settings` overrides values by path or short name, as in `{"acks": 1}`. Raises ScenarioError for an invalid
     scenario, and LabError if the file cannot be read or the cluster cannot start.
     """
-    study = _study(scenario, settings, variant=variant, seed=None if seed is None else int(seed), backends=[on])
-    outcomes, runs = OutcomeSet(study), {}
+    runs: dict[tuple[Combination, int], ScenarioRun] = {}
 
     def add(done: Done[ScenarioRun]) -> None:
         outcomes.add(done.outcome)
         if done.kept is not None:
             runs[done.outcome.combination, done.outcome.seed] = done.kept
 
+    first_seed = None if seed is None else int(seed)
     with Worker() as worker:
+        study = _study(worker, scenario, settings, variant=variant, seed=first_seed, backends=[on])
+        outcomes = OutcomeSet(study)
         worker.submit(_report_runs, _without_plans(study), _whole_run, Workers(), on_progress=add).result()
     return next(iter(runs.values())) if study.is_single_run else FailureRuns(answer_of(outcomes), runs)
 
@@ -95,21 +99,21 @@ def sweep(
     """
     _require_positive(seeds=seeds, jobs=jobs)
     variations = variations_of(_as_lists(vary or {}))
-    study = _study(
-        scenario, settings, may_state_sweep=vary is None, variant=variant, variations=variations, seed=seed, seeds=seeds
-    )
-    for warning in study.warnings:
-        warnings.warn(warning, stacklevel=2)
-    outcomes = OutcomeSet(study)
-    arguments = _without_plans(study), simulate, Workers(jobs, scheduler)
-    try:
-        with Worker() as worker:
+    options = {"variant": variant, "variations": variations, "seed": seed, "seeds": seeds}
+    with Worker() as worker:
+        study = _study(worker, scenario, settings, may_state_sweep=vary is None, **options)
+        for warning in study.warnings:
+            warnings.warn(warning, stacklevel=2)
+        outcomes = OutcomeSet(study)
+        arguments = _without_plans(study), simulate, Workers(jobs, scheduler)
+        try:
             worker.submit(_report_runs, *arguments, on_progress=lambda done: outcomes.add(done.outcome)).result()
-    except (KeyboardInterrupt, LabError) as error:
-        if not outcomes.count:
-            raise
-        cause = error.cause if isinstance(error, LabError) else "The sweep was interrupted."
-        warnings.warn(f"{cause} Only {outcomes.count} of {outcomes.expected_count} runs finished.", stacklevel=2)
+        except (KeyboardInterrupt, LabError) as error:
+            worker.close()  # it may still report runs
+            if not outcomes.count:
+                raise
+            cause = error.cause if isinstance(error, LabError) else "The sweep was interrupted."
+            warnings.warn(f"{cause} Only {outcomes.count} of {outcomes.expected_count} runs finished.", stacklevel=2)
     return Sweep(outcomes)
 
 
@@ -161,12 +165,19 @@ def _load(scenario: Source) -> tuple[Path | None, Document]:
 
 
 def _study(
-    scenario: Source, settings: Mapping[str, object] | None, *, may_state_sweep: bool = False, **options: Any
+    worker: Worker,
+    scenario: Source,
+    settings: Mapping[str, object] | None,
+    *,
+    may_state_sweep: bool = False,
+    **options: Any,
 ) -> Study:
-    """Return the study of a call. `options` are those of a `StudyRequest`."""
+    """Return the study of a call, whose rehearsals the worker runs. `options` are those of a `StudyRequest`."""
     file, document = _load(scenario)
     document = settled_by(options.get("variations", ()), document)
-    request = StudyRequest(document=document, **options)
+    request = StudyRequest(
+        document=document, find_brokers=lambda each: worker.submit(used_brokers, each).result(), **options
+    )
     plan, overrides = _planned(document, request.variant, settings or {})
     has_stated_sweep = may_state_sweep and (plan.scenario.sweep is not None or request.seeds is None)
     study = plan_study(replace(request, overrides=overrides, has_stated_sweep=has_stated_sweep))
@@ -179,7 +190,11 @@ def _without_plans(study: Study) -> Study:
 
 def _planned(document: Document, variant: str | None, settings: Mapping[str, object]) -> tuple[Plan, tuple[str, ...]]:
     """Return the plan, and the settings in the syntax of `--set`. The plan of a kind of failure is the baseline's."""
-    if variant in KINDS and FAILURES in document and variant not in with_failures(document)["variants"]:
+    if (
+        variant in KINDS
+        and FAILURES in document
+        and variant not in with_failures(document, brokers=any_broker)["variants"]
+    ):
         variant = None
     as_written = make_plan(document, variant).document
     overrides = tuple(

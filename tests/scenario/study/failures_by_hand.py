@@ -15,8 +15,9 @@ from random import Random
 from typing import NamedTuple
 
 from fencepost.runtime.worker import silence_clients
-from fencepost.scenario import make_plan, run_in_simulation, standard_failures
+from fencepost.scenario import make_plan, run_in_simulation
 from fencepost.scenario.language.planning.standard_failures import SEEDS
+from fencepost.scenario.study.study import StudyRequest, cases_of
 
 LOAD_S = 50
 RACKS = "abc"
@@ -43,7 +44,10 @@ def design(seed):
     if rng.random() < 0.3:
         config["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
         clients["worker"]["config"]["client.rack"] = rng.choice(RACKS)
-    brokers = [{"id": f"b{number}", "rack": rack} for number, rack in enumerate(RACKS, 1)]
+    brokers = [{"id": f"b{number}", "rack": rack} for number, rack in enumerate(RACKS * rng.choice((1, 1, 2)), 1)]
+    if rng.random() < 0.15:
+        config["share.coordinator.state.topic.num.partitions"] = 1
+        clients["worker"] = _share_member(clients["worker"])
     return {
         "lab": "v2",
         "name": f"design-{seed}",
@@ -77,13 +81,19 @@ def _member(rng, rate, group, role):
     return member
 
 
+def _share_member(member):
+    kept = {key: value for key, value in member.items() if key in ("consume", "instances", "rack", "work")}
+    return kept | {"share-group": "billing", "config": {"request.timeout.ms": 8000}}
+
+
 def faults(document):
     """Return the steps of each kind, with one list for each target."""
     brokers = [broker["id"] for broker in document["cluster"]["brokers"]]
-    groups = [name for name, client in document["clients"].items() if "group" in client]
+    groups = [name for name, client in document["clients"].items() if "instances" in client]
     members = [f"{name}-{number}" for name in groups for number in (1, 2)]
     zones = [
-        (broker, [f"{name}-{number}" for name in groups if number <= 2]) for number, broker in enumerate(brokers, 1)
+        (brokers[index :: len(RACKS)], [f"{name}-{index + 1}" for name in groups if index < 2])
+        for index in range(len(RACKS))
     ]
     slow = {"operations": ["write"], "latency": "500ms", "for": "10s"}
     roll = {"surge": "25%", "unavailable": "25%", "up": "10s"}
@@ -95,10 +105,10 @@ def faults(document):
         "broker-restart": [[{"rolling-restart": "brokers", "down": "2s", "up": "1s", "rejoin": "10m"}]],
         "controller-crash": [[{"kill": "c1"}]],
         "controller-silent": [[{"isolate": "c1"}]],
-        "zone-crash": [[{"kill": [broker, *lost], "lost": bool(lost)}] for broker, lost in zones],
+        "zone-crash": [[{"kill": [*own, *lost], "lost": bool(lost)}] for own, lost in zones],
         "zone-silent": [
-            [{"isolate": [broker, *lost]}, *([{"after": "fault", "kill": lost, "lost": True}] if lost else [])]
-            for broker, lost in zones
+            [{"isolate": [*own, *lost]}, *([{"after": "fault", "kill": lost, "lost": True}] if lost else [])]
+            for own, lost in zones
         ],
         "consumer-crash": [[{"kill": name, "for": "2s"}] for name in members],
         "consumer-pause": [[{"pause": name, "for": "5s"}] for name in members],
@@ -109,31 +119,32 @@ def faults(document):
 
 
 def _worst(runs):
-    """Return the greatest figure of each check. A violated one has no bound, and an undecided one is left out."""
+    """Return each check's greatest figure with its run. A violated one has no bound. An undecided one is omitted."""
     worst = {}
     for plan, seed in runs:
         for check in run_in_simulation(plan, seed, "", is_hashing=False, narrated=()).result.checks:
             if check.id.startswith("check-") and check.outcome != "unknown":
                 figure = inf if check.outcome == "violated" else check.margin.figure
-                worst[check.statement] = max(figure, worst.get(check.statement, 0))
+                run = f"{plan.variant or plan.document['steps']} on seed {seed}"
+                worst[check.statement] = max((figure, run), worst.get(check.statement, (0, "")))
         gc.collect()
     return worst
 
 
 def by_hand(document, kind, moments):
     rng = Random(f"{document['name']}/{kind}")
+    started_us = 6_000_000 if "share-group" in document["clients"]["worker"] else 0  # the other groups are running
     runs = []
     for first, *further in faults(document)[kind]:
         for _ in range(moments):
-            steps = [{"id": "fault", "at": f"{rng.randrange(2_000_000, 8_000_000)}us", **first}, *further]
+            steps = [{"id": "fault", "at": f"{started_us + rng.randrange(2_000_000, 8_000_000)}us", **first}, *further]
             plan = make_plan(document | {"steps": steps, "duration": f"{LOAD_S}s", "timer-phases": "varied"})
             runs.append((plan, rng.randrange(100, 10_000)))
     return _worst(runs)
 
 
 def in_table(document, kind):
-    document = document | {"failures": [kind]}
-    plans = [make_plan(document, case.name) for case in standard_failures(document).cases]
+    plans = cases_of(StudyRequest(document=document | {"failures": [kind]})).plans
     return _worst((plan, seed) for plan in plans for seed in range(1, 1 + SEEDS))
 
 
@@ -147,9 +158,9 @@ class Row(NamedTuple):
 def compare(document, kind, moments):
     table, reference = in_table(document, kind), by_hand(document, kind, moments)
     row = Row([], [])
-    for check, expected in reference.items():
-        shown = table.get(check)
-        text = f"{check}: {shown} in the table, {expected} by hand"
+    for check, (expected, by_hand_run) in reference.items():
+        shown, case = table.get(check, (None, "undecided"))
+        text = f"{check}: {shown} in the table ({case}), {expected} by hand ({by_hand_run})"
         if shown is None or expected > max(1.1 * shown, shown + 2):
             row.misses.append(text)
         elif inf > shown > max(1.1 * expected, expected + 2):

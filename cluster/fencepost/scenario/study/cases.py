@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fencepost.base.fault_catalogue import kind_of
@@ -10,9 +10,11 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.keys.failures import FAILURE_STEP, KINDS
 from fencepost.scenario.language.keys.scenario import check_schema
+from fencepost.scenario.language.planning.broker_targets import BrokerChoice, any_broker
+from fencepost.scenario.language.planning.failure_documents import sets_failures
 from fencepost.scenario.language.planning.plan import Plan
-from fencepost.scenario.language.planning.planner import make_plans, standard_failures, with_failures
-from fencepost.scenario.language.planning.standard_failures import FailureCase
+from fencepost.scenario.language.planning.planner import make_plan, make_plans, standard_failures, with_failures
+from fencepost.scenario.language.planning.standard_failures import FailureCase, StandardFailures
 from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.study.variations import Variation
 
@@ -28,6 +30,12 @@ class ChosenFailures:
     """The kinds of each check that applies only to some."""
 
     @property
+    def row_count(self) -> int:
+        """The number of kinds and own variants."""
+        kinds = {name: case.kind for name, case in self.cases.items()}
+        return len({kinds.get(plan.variant or "", plan.variant) for plan in self.plans})
+
+    @property
     def unchecked_kinds(self) -> list[str]:
         """The kinds to which no check applies, because of `under`."""
         plans = [(case, plan) for plan in self.plans if (case := self.cases.get(plan.variant or ""))]
@@ -41,20 +49,29 @@ def choose_failures(
     overrides: tuple[str, ...],
     backends: Sequence[str],
     variations: Sequence[Variation] = (),
+    *,
+    find_brokers: Callable[[Plan, Sequence[tuple[str, ...]]], BrokerChoice],
 ) -> ChosenFailures | None:
     """Return what to run, or None unless the scenario has `failures` and `variant` is missing or is one of its kinds.
 
-    Raises ScenarioError.
+    `find_brokers` gets the plan of any case, and the overrides of each design that will run. Raises ScenarioError.
     """
     if variant not in (None, *KINDS):
         return None
-    failures = standard_failures(document, overrides)
+    failures = standard_failures(document, overrides, any_broker)
     if not failures.cases:
         return None
-    names = list(with_failures(document, overrides)["variants"])
+    names = list(with_failures(document, overrides, any_broker)["variants"])
     if variant in names:
         return None
     own = names[len(failures.cases) :] if variant is None else []
+    example = next((case for case in failures.cases if case.kind == variant), failures.cases[0])
+    example_plan = make_plan(document, example.name, overrides)
+    varied = _varied_overrides(example_plan, overrides, variations)
+    brokers: BrokerChoice = any_broker
+    if failures.rehearsal is not None and variant in (None, *failures.rehearsal.kinds):
+        brokers = find_brokers(example_plan, [overrides, *varied.values()])
+        failures = standard_failures(document, overrides, brokers)
     varies_acks = any(variation.name.rpartition("/")[2] == "acks" for variation in variations)
     cases = [*failures.cases, *(failures.spare_cases if varies_acks else ())]
     left_out: dict[str, str] = {
@@ -67,7 +84,7 @@ def choose_failures(
         )
     plans = make_plans(document, [*(case.name for case in cases), *own], overrides)
     by_name = {case.name: case for case in cases}
-    _require_same_cases(document, overrides, plans[0], variations)
+    _require_same_cases(document, failures, varied, brokers)
     if variant is None and failures.is_all:
         checked = {kind for kinds in failures.under.values() for kind in kinds}  # these must run, or be rejected
         lacking = _lacking([case.kind for case in cases if case.kind not in checked], backends)
@@ -85,7 +102,7 @@ def plans_to_validate(document: Document) -> tuple[list[Plan], list[str]]:
 
     Raises ScenarioError.
     """
-    cases = {case.kind: case.name for case in standard_failures(document).cases}
+    cases = {case.kind: case.name for case in standard_failures(document, brokers=any_broker).cases}
     names = [None, *cases.values(), *check_schema(document).variants]
     return make_plans(document, list(dict.fromkeys(names))), list(cases)
 
@@ -104,17 +121,28 @@ def _lacking(kinds: Sequence[str], backends: Sequence[str]) -> dict[str, str]:
     }
 
 
+def _varied_overrides(
+    plan: Plan, overrides: tuple[str, ...], variations: Sequence[Variation]
+) -> dict[str, tuple[str, ...]]:
+    """Return the overrides for each listed value that may change the design, by its `name=value`."""
+    return {
+        f"{variation.name}={value}": (
+            *overrides,
+            *(f"{path}={value}" for path in full_paths(variation.name, plan.document)),
+        )
+        for variation in variations
+        if not (variation.has_range or sets_failures(variation.name))
+        for value in variation.values
+    }
+
+
 def _require_same_cases(
-    document: Document, overrides: tuple[str, ...], plan: Plan, variations: Sequence[Variation]
+    document: Document, base: StandardFailures, varied: Mapping[str, tuple[str, ...]], brokers: BrokerChoice
 ) -> None:
     """Every row of a sweep has the same variants, so a value that needs a further case would not be tested by it."""
-    base = standard_failures(document, overrides)
     known = {case.name for case in (*base.cases, *base.spare_cases)}
-    for variation in variations:
-        if variation.has_range or variation.name.strip("/").startswith("failures/"):
-            continue
-        for value in variation.values:
-            changed = (*overrides, *(f"{path}={value}" for path in full_paths(variation.name, plan.document)))
-            if further := [case.name for case in standard_failures(document, changed).cases if case.name not in known]:
-                problem = f"with {variation.name}={value}, `failures` has a further case, {further[0]}"
-                raise ScenarioError([f"{problem}: try that value with --set, or choose one case with --variant"])
+    for setting, overrides in varied.items():
+        cases = standard_failures(document, overrides, brokers).cases
+        if further := [case.name for case in cases if case.name not in known]:
+            problem = f"with {setting}, `failures` has a further case, {further[0]}"
+            raise ScenarioError([f"{problem}: try that value with --set, or choose one case with --variant"])

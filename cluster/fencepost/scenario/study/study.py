@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from math import prod
 
 from fencepost.analysis.outages.tracking.tracker import is_fault
@@ -12,6 +13,7 @@ from fencepost.lab.quantities import SEEDS_MAX
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planning.broker_session import shortens_broker_session
+from fencepost.scenario.language.planning.broker_targets import BrokerChoice
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import has_failures, make_all_plans, make_plan
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
@@ -32,6 +34,7 @@ from fencepost.scenario.study.ranges.missing_check import missing_check_problem
 from fencepost.scenario.study.ranges.search import CONFIRMING_SEEDS_MIN
 from fencepost.scenario.study.ranges.values import ValueRange
 from fencepost.scenario.study.stated_sweep import StatedSweep, stated_sweep
+from fencepost.scenario.study.used_brokers import BrokerFinder, Rehearsals, used_brokers
 from fencepost.scenario.study.variations import Variation
 
 
@@ -53,6 +56,8 @@ class StudyRequest:
     backends: Sequence[World] = ("sim",)
     checks_backends: bool = True
     """Whether each run must suit its backend. A cluster of the user's own has other rules."""
+    find_brokers: BrokerFinder = used_brokers
+    """It simulates, which not every process may do."""
 
 
 @dataclass(frozen=True)
@@ -172,11 +177,36 @@ def cases_of(request: StudyRequest) -> Cases:
     if names := request.variants or (() if has_choice else stated.variants):
         return Cases([make_plan(document, name, overrides) for name in names], stated)
     variations = [*stated.variations, *request.variations]
-    if tries_failures and (failures := choose_failures(document, variant, overrides, request.backends, variations)):
-        return Cases(failures.plans, stated, failures)
+    if tries_failures:
+        find_brokers = partial(_find_brokers, request, stated, variations)
+        failures = choose_failures(
+            document, variant, overrides, request.backends, variations, find_brokers=find_brokers
+        )
+        if failures is not None:
+            return Cases(failures.plans, stated, failures)
     if request.has_all_variants:
         return Cases(make_all_plans(document, overrides), stated)
     return Cases([make_plan(document, variant, overrides)], stated)
+
+
+def _find_brokers(
+    request: StudyRequest,
+    stated: StatedSweep,
+    variations: Sequence[Variation],
+    plan: Plan,
+    overrides: Sequence[tuple[str, ...]],
+) -> BrokerChoice:
+    seeds = _seeds(request, plan, stated, variations, has_failures=True)
+    _check_size(1, variations, seeds)
+    is_each_rehearsed = len(variations) <= 1 and only_range(variations) is None
+    is_exact = is_each_rehearsed and list(request.backends) == ["sim"]
+    return request.find_brokers(Rehearsals(request.document, overrides, seeds, is_exact))
+
+
+def _check_size(case_count: int, variations: Sequence[Variation], seeds: range) -> None:
+    if variations:
+        value_counts = (2 if variation.has_range else len(variation.values) for variation in variations)
+        check_size(case_count * prod(value_counts), len(seeds))
 
 
 def plan_study(request: StudyRequest, cases: Cases | None = None) -> Study:
@@ -189,10 +219,8 @@ def plan_study(request: StudyRequest, cases: Cases | None = None) -> Study:
     for variation in variations:
         check_values(variation)
     span = only_range(variations)
-    seeds = _seeds(request, cases, has_range=span is not None)
-    if variations:
-        value_counts = (2 if variation.has_range else len(variation.values) for variation in variations)
-        check_size(len(cases.plans) * prod(value_counts), len(seeds))
+    seeds = _seeds(request, cases.plans[0], cases.stated, variations, has_failures=cases.failures is not None)
+    _check_size(len(cases.plans), variations, seeds)
     is_sweep = bool(variations) or (request.seeds is not None and cases.failures is None)
     combinations, plans = [], []
     for case_plan in cases.plans:
@@ -244,18 +272,21 @@ def check_stated_sweep(plan: Plan, backend: World | None = None) -> None:
         raise ScenarioError([f"sweep: {missing_check_problem(study.unchecked[0].variant)}"])
 
 
-def _seeds(request: StudyRequest, cases: Cases, *, has_range: bool) -> range:
+def _seeds(
+    request: StudyRequest, plan: Plan, stated: StatedSweep, variations: Sequence[Variation], *, has_failures: bool
+) -> range:
     if request.seeds is not None:
         seed_count = request.seeds
     elif request.has_stated_sweep:
-        seed_count = cases.stated.seeds
-    elif cases.failures is not None and list(request.backends) == ["sim"]:
+        seed_count = stated.seeds
+    elif has_failures and list(request.backends) == ["sim"]:
         seed_count = FAILURE_SEEDS
     else:
         seed_count = 1
     if seed_count > SEEDS_MAX:
         raise ScenarioError([f"the limit is {SEEDS_MAX:,} seeds: use fewer"])
-    first = cases.plans[0].scenario.seed if request.seed is None else request.seed
+    has_range = any(variation.has_range for variation in variations)
+    first = plan.scenario.seed if request.seed is None else request.seed
     return range(first, first + max(seed_count, CONFIRMING_SEEDS_MIN if has_range else 1))
 
 

@@ -8,6 +8,7 @@ from itertools import combinations
 
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planning.broker_targets import BrokerChoice, any_broker
 from fencepost.scenario.language.planning.plan import Plan
 from fencepost.scenario.language.planning.planner import make_all_plans, make_plan, standard_failures
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
@@ -17,6 +18,7 @@ from fencepost.scenario.language.setting_names import full_paths
 from fencepost.scenario.study.combinations import COMBINATIONS_MAX, check_values
 from fencepost.scenario.study.pools.choice import Pool
 from fencepost.scenario.study.ranges.search import CONFIRMING_SEEDS_MIN
+from fencepost.scenario.study.used_brokers import Rehearsals, used_brokers, without_client_timeouts
 from fencepost.scenario.study.variations import Variation
 from fencepost.scenario.tune.candidates import Candidates
 from fencepost.scenario.tune.probing import Trials
@@ -45,12 +47,13 @@ class Problem:
         seed_count: int | None = None,
     ) -> None:
         self.document, self.overrides, self.variations = document, overrides, variations
-        self.cures_stated_failure = any(map(describes_failure, make_all_plans(document, overrides)))
+        self.cures_stated_failure = any(map(describes_failure, make_all_plans(document, overrides, any_broker)))
         """Whether the scenario expects a check to be violated. That check must hold too, as with `what-if`."""
         if self.cures_stated_failure:
             self.overrides = (*overrides, f"{WHAT_IF}=true")
         self.overrides = (*self.overrides, _VARIED_TIMES)
-        self.plans = make_all_plans(document, self.overrides)
+        self._brokers_with = cache(self._used_brokers)
+        self.plans = make_all_plans(document, self.overrides, self._brokers_with(()))
         for plan in self.plans:
             if plan.programs:
                 raise ScenarioError(["tune simulates its runs, so it needs built-in clients in place of programs"])
@@ -90,9 +93,16 @@ class Problem:
 
     def _generated_failures(self, assignments: Assignments) -> Mapping[str, str]:
         """Raises ScenarioError."""
-        return {
-            case.name: case.kind for case in standard_failures(self.document, (*self.overrides, *assignments)).cases
-        }
+        brokers = self._brokers_with(without_client_timeouts(assignments))
+        cases = standard_failures(self.document, (*self.overrides, *assignments), brokers).cases
+        return {case.name: case.kind for case in cases}
+
+    def _used_brokers(self, assignments: Assignments) -> BrokerChoice:
+        """Return the brokers that `fencepost run` tries with some settings, in a form that suits further seeds too."""
+        overrides = (*self.overrides, *assignments)
+        own_seed = make_plan(self.document, None, overrides).scenario.seed
+        seeds = range(own_seed, own_seed + FAILURE_SEEDS)
+        return used_brokers(Rehearsals(self.document, [overrides], seeds, is_exact=False))
 
     def _lacks_case(self, run: RunSpec) -> bool:
         """Whether a run is of a standard failure that only other settings have."""

@@ -9,7 +9,7 @@ import dataclasses
 import re
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cached_property, reduce
+from functools import cached_property, partial, reduce
 from itertools import filterfalse
 from math import prod
 from pathlib import Path
@@ -24,7 +24,9 @@ from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.keys.failures import FAILURES
 from fencepost.scenario.language.keys.field_types import IDENTIFIER
+from fencepost.scenario.language.keys.scenario import Variant
 from fencepost.scenario.language.node_counts import with_patch
+from fencepost.scenario.language.planning.broker_targets import any_broker, named_in
 from fencepost.scenario.language.planning.failure_documents import sets_failures, with_early_overrides, with_long_form
 from fencepost.scenario.language.planning.standard_failures import SEEDS as FAILURE_SEEDS
 from fencepost.scenario.language.setting_names import full_paths, with_setting
@@ -75,12 +77,16 @@ class ExperimentDraft:
         """The scenario with the variant and changes, but without the varied values."""
         document, variant, changes = self.written, self.source.variant, self.source.changes
         if variant:
-            variants = check_schema(with_failures(document, changes)).variants
-            if variant not in variants:
-                raise ScenarioError([f"unknown variant {variant!r}"])
-            document = with_patch(document, variants[variant].patch | {FAILURES: None})
+            document = with_patch(document, self._chosen_variant().patch | {FAILURES: None})
             changes = tuple(filterfalse(sets_failures, changes))
         return reduce(with_setting, changes, document)
+
+    def _chosen_variant(self) -> Variant:
+        name = self.source.variant
+        variants = check_schema(with_failures(self.written, self.source.changes, partial(named_in, [name]))).variants
+        if name not in variants:
+            raise ScenarioError([f"unknown variant {name!r}"])
+        return variants[name]
 
     @property
     def tries_failures(self) -> bool:
@@ -91,10 +97,12 @@ class ExperimentDraft:
 
     @cached_property
     def failures(self) -> ChosenFailures | None:
-        """The standard failures that run."""
+        """The standard failures, with one broker in place of those that only a rehearsal can choose."""
         if not self.tries_failures:
             return None
-        return choose_failures(self.written, None, self.source.changes, ["sim"], self.variations)
+        return choose_failures(
+            self.written, None, self.source.changes, ["sim"], self.variations, find_brokers=lambda *_: any_broker
+        )
 
     def with_default_seeds(self) -> ExperimentDraft:
         """Return a draft whose standard failures run on as many seeds as in a terminal, unless it has a number."""
@@ -104,11 +112,6 @@ class ExperimentDraft:
     def variants(self) -> list[str | None]:
         """The variants that run. None is the scenario as written."""
         return [name or None for name in self.source.variants or (self.source.variant,)]
-
-    @property
-    def run_variants(self) -> list[str | None]:
-        """Like `variants`, but with the cases of the standard failures."""
-        return self.variants if self.failures is None else [plan.variant for plan in self.failures.plans]
 
     @cached_property
     def plan(self) -> Plan:
@@ -122,8 +125,9 @@ class ExperimentDraft:
 
     @property
     def combination_count(self) -> int:
-        """The number of runs on each seed."""
-        return len(self.run_variants) * prod(len(variation.values) for variation in self.variations)
+        """The number of rows, each of which has at least one run on each seed."""
+        row_count = len(self.variants) if self.failures is None else self.failures.row_count
+        return row_count * prod(len(variation.values) for variation in self.variations)
 
     @property
     def stated(self) -> StatedSweep:
@@ -195,20 +199,29 @@ class ExperimentDraft:
         return ExperimentDraft(as_what_if(self.source, value), self.text)
 
     def study(self) -> Study:
-        """Return the runs, all of which stay inside the simulator."""
+        """Return the runs, all of which stay inside the simulator. The standard failures need rehearsals first."""
+        outline = self.outline  # it rejects whatever must not be simulated
+        return outline if self.failures is None else self._study(None)
+
+    @cached_property
+    def outline(self) -> Study:
+        """Like `study`, but it simulates nothing, so the standard failures may lack cases."""
+        # Planning every case again would slow down each edit.
+        return self._study(None if self.failures is None else Cases(self.failures.plans, failures=self.failures))
+
+    def _study(self, planned: Cases | None) -> Study:
         seeds = self.source.seeds or 1
         check_size(self.combination_count, seeds)
         require_contained(self.plan)
         request = StudyRequest(
             document=self.written,
-            variants=self.run_variants,
+            variants=self.variants if self.failures is None else (),
             overrides=self.to_run().source.changes,
             variations=self.variations,
             seed=seed_of(self.source, self.plan),
             seeds=seeds,
         )
-        # Planning every case again would slow down each edit.
-        cases = cases_of(request) if self.failures is None else Cases(self.failures.plans, failures=self.failures)
+        cases = planned or cases_of(request)
         if self.is_stated_sweep:
             cases = dataclasses.replace(cases, stated=StatedSweep(figures=self.stated.figures))
         study = plan_study(request, cases)
@@ -235,8 +248,7 @@ class ExperimentDraft:
         if not self.source.variant:
             return self.document
         document = {key: value for key, value in self.document.items() if key not in ("variants", "sweep")}
-        variants = check_schema(with_failures(self.written, self.source.changes)).variants
-        verdicts = variants[self.source.variant].verdicts
+        verdicts = self._chosen_variant().verdicts
         checks = {name: {"verdict": verdict} for name, verdict in verdicts.items()}
         return patched(document, {"expect": checks}) if checks else document
 

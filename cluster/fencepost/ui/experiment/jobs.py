@@ -87,14 +87,16 @@ def run_sweep(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     """
     draft = open_draft(parse_source(arguments.get("query")))
     identity = _identity(draft)
+    outline, is_asked = draft.outline, arguments.get("asked") is True
+    unasked = {"unasked": outline.run_count, "identity": identity}
+    if outline.unchecked:
+        return unasked | {"obstacle": RANGE_WITHOUT_CHECK}
+    unasked["has_kinds"] = outline.has_rows_by_kind
+    if not is_asked and (_is_large(outline) or arguments.get("finished") == identity):
+        return unasked
     study = _study(draft)
-    if study.unchecked:
-        return {"unasked": study.run_count, "identity": identity, "obstacle": RANGE_WITHOUT_CHECK}
-    duration_us = sum(study.durations_us) * len(study.seeds)
-    is_large = study.run_count > UNASKED_RUNS_MAX or duration_us > UNASKED_DURATION_US_MAX
-    is_finished = arguments.get("finished") == identity
-    if (is_large or is_finished) and arguments.get("asked") is not True:
-        return {"unasked": study.run_count, "identity": identity, "has_kinds": study.has_rows_by_kind}
+    if not is_asked and _is_large(study):  # the rehearsals have added cases
+        return unasked
     outcomes = OutcomeSet(study)
     base = _base(arguments["against"]) if arguments.get("against") else None
     earlier = None if base is None else OutcomeSet(base.study())
@@ -126,6 +128,11 @@ def runs_csv(arguments: Mapping[str, Any], _emit: Emit) -> str:
         rows += [row | {"variant": wanted.get("name") or row["variant"]} for row in data_rows(outcomes)]
     columns = dict.fromkeys(name for row in rows for name in row)  # a change may add or remove a client's figures
     return _csv_text(columns | row for row in rows)
+
+
+def _is_large(study: Study) -> bool:
+    duration_us = sum(study.durations_us) * len(study.seeds)
+    return study.run_count > UNASKED_RUNS_MAX or duration_us > UNASKED_DURATION_US_MAX
 
 
 def _study(draft: ExperimentDraft) -> Study:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 
 from fencepost.scenario import ScenarioError, make_all_plans
+from fencepost.scenario.language.planning.broker_targets import any_broker
 from fencepost.scenario.study.study import check_stated_sweep
 from fencepost.ui.experiment.checks import late_windows, unknown_groups
 from fencepost.ui.experiment.draft import ExperimentDraft
@@ -21,8 +22,8 @@ _COMBINATION = re.compile(r"^with .*?: ")
 def validate(draft: ExperimentDraft) -> None:
     """Raise ScenarioError unless the draft can run."""
     if draft.source.text:
-        check_stated_sweep(make_all_plans(draft.written)[0])
-    study = draft.study()
+        check_stated_sweep(make_all_plans(draft.written, brokers=any_broker)[0])
+    study = draft.outline
     if problems := [*unknown_groups(draft.plan), *late_windows(draft.plan)]:
         raise ScenarioError(problems)
     if study.unchecked:

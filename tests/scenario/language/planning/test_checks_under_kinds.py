@@ -4,8 +4,9 @@ import pytest
 
 from fencepost.scenario import ScenarioError, make_all_plans, make_plan, read_document
 from fencepost.scenario.language.document import patched
+from fencepost.scenario.language.planning.broker_targets import any_broker
 from fencepost.scenario.language.planning.resolved import resolved_document
-from fencepost.scenario.study.cases import choose_failures
+from fencepost.scenario.study.study import StudyRequest, cases_of
 
 DESIGN = read_document("""
 lab: v2
@@ -28,6 +29,7 @@ def test_check_applies_under_its_kinds_only_and_one_without_under_applies_to_eve
         "no-failure": ["everyday", "always"],
         "broker-pause-b1": ["always"],
         "broker-pause-b2": ["always"],
+        "broker-pause-b3": ["always"],
         "controller-crash": ["everyday", "always"],
         "own": ["always"],
     }
@@ -67,6 +69,8 @@ def test_mistake_is_rejected_with_its_remedy(check, failures, problem):
 
 
 def test_kinds_without_any_check_are_known():
-    assert choose_failures(DESIGN, None, (), ["sim"]).unchecked_kinds == []
+    assert cases_of(StudyRequest(document=DESIGN, find_brokers=lambda _: any_broker)).failures.unchecked_kinds == []
     only_everyday = patched(DESIGN, {"expect": {"always": None}})
-    assert choose_failures(only_everyday, None, (), ["sim"]).unchecked_kinds == ["broker-pause"]
+    assert cases_of(
+        StudyRequest(document=only_everyday, find_brokers=lambda _: any_broker)
+    ).failures.unchecked_kinds == ["broker-pause"]

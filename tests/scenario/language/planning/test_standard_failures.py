@@ -5,6 +5,7 @@ import pytest
 from fencepost.scenario import ScenarioError, make_all_plans, make_plan, read_document, standard_failures
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.keys.failures import KINDS
+from fencepost.scenario.language.planning.broker_targets import every_broker
 from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.library import known_scenario
 from fencepost.scenario.study.cases import choose_failures
@@ -27,6 +28,10 @@ AIMED = ("-at-work", "-unanswered", "-in-transaction")
 def names(document, kind="", overrides=(), *, aimed=False):
     cases = standard_failures(document, overrides).cases
     return [case.name for case in cases if case.name.startswith(kind) and case.name.endswith(AIMED) == aimed]
+
+
+def chosen_failures(*arguments):
+    return choose_failures(*arguments, find_brokers=lambda *_: every_broker)
 
 
 def step_of(document, variant, step="failure", overrides=()):
@@ -65,41 +70,27 @@ def test_silence_just_below_a_session_begins_with_a_heartbeat(kind, session_ms, 
     assert (first.get("after") == "heartbeat-due.end") == is_aimed
 
 
-def test_thirty_like_brokers_add_no_cases():
-    brokers = [{"id": f"b{number + 1}", "rack": "abc"[number % 3]} for number in range(30)]
-    assert names(example(cluster={"brokers": brokers})) == names(EXAMPLE)
+@pytest.mark.parametrize(
+    ("target", "step"),
+    [
+        ("b3", {"kill": "b3"}),
+        ("b3-if-running", {"kill": "b3", "optional": True}),
+        ("leader-orders-4", {"kill": "leader(orders-4)"}),
+        ("follower-orders-0", {"kill": "one(followers(orders-0))"}),
+        ("coordinator-billing", {"kill": "coordinator(group:billing)"}),
+    ],
+)
+def test_name_of_a_case_is_enough_to_plan_it(target, step):
+    assert step_of(EXAMPLE, f"broker-crash-{target}") == {"id": "failure", "at": "2s", **step}
 
 
-def test_stated_placement_has_a_case_for_each_class_of_broker():
-    ring = [[f"b{first + 1}", f"b{(first + 1) % 6 + 1}"] for first in range(6)]
-    topics = {
-        "orders": {"partitions": None, "replication-factor": None, "replicas": ring},
-        "logs": {"replicas": [["b5"]]},
-    }
-    document = patched(example(**WITHOUT_RACKS), {"cluster": {"brokers": 6, "topics": topics}})
-    assert names(document, "broker-crash") == ["broker-crash-b1", "broker-crash-b5", "broker-crash-coordinator-billing"]
+@pytest.mark.parametrize("target", ["b4", "leader-orders-6", "coordinator-shop", "active-controller"])
+def test_case_of_a_target_that_the_scenario_lacks_is_unknown(target):
+    assert "unknown variant" in problem_of(EXAMPLE, f"broker-crash-{target}")
 
 
-def test_every_broker_is_tried_if_there_are_as_many_roles():
-    document = example(cluster={"topics": {"refunds": {"replication-factor": 1}}})
-    assert names(document, "broker-silent") == ["broker-silent-b1", "broker-silent-b2", "broker-silent-b3"]
-
-
-def test_every_broker_is_tried_because_any_may_be_a_share_coordinator():
-    document = read_document("""
-        lab: v2
-        name: queue
-        failures: [broker-crash]
-        cluster: {brokers: 4, topics: {jobs: {partitions: 3, replication-factor: 3}}}
-        clients: {shop: {produce: jobs}, worker: {consume: jobs, share-group: g}}""")
-    assert names(document) == [f"broker-crash-b{number}" for number in (1, 2, 3, 4)]
-    in_group = patched(document, {"clients": {"worker": {"share-group": None, "group": "g"}}})
-    assert names(in_group) == ["broker-crash-leader-jobs-0", "broker-crash-coordinator-g"]
-
-
-def test_targets_include_the_partition_and_the_member_that_get_the_records():
+def test_every_member_is_a_target_if_only_one_gets_records():
     document = example(clients={"shop": {"partition": 4}})
-    assert step_of(document, "broker-crash-leader-orders-4")["kill"] == "leader(orders-4)"
     assert names(document, "consumer-crash") == [f"consumer-crash-worker-{number}" for number in (1, 2, 3)]
     assert names(EXAMPLE, "consumer-crash") == ["consumer-crash-worker-1"]
 
@@ -114,13 +105,13 @@ def test_only_weak_acks_add_lagging_crashes_which_judge_no_waits():
 
 
 def test_sweep_of_acks_has_the_lagging_cases_for_every_value():
-    chosen = choose_failures(example(failures=["zone-crash"]), None, (), ["sim"], [parse_variation("acks=all,1")])
+    chosen = chosen_failures(example(failures=["zone-crash"]), None, (), ["sim"], [parse_variation("acks=all,1")])
     assert "zone-crash-a-lagging" in [plan.variant for plan in chosen.plans]
 
 
 def test_sweep_whose_value_needs_a_further_case_is_rejected():
     with pytest.raises(ScenarioError, match="a further case, consumer-crash-worker-2"):
-        choose_failures(
+        chosen_failures(
             example(failures=["consumer-crash"]), None, (), ["sim"], [parse_variation("worker/instances=3,9")]
         )
 
@@ -141,13 +132,13 @@ def test_kind_that_does_not_apply_is_left_out_of_all_but_rejected_in_a_list():
 
 
 def test_kind_that_a_backend_lacks_is_left_out_of_all():
-    assert choose_failures(EXAMPLE, None, (), ["kafka"]).left_out == {"slow-disk": "not available on kafka"}
+    assert chosen_failures(EXAMPLE, None, (), ["kafka"]).left_out == {"slow-disk": "not available on kafka"}
 
 
 def test_case_whose_moment_kafka_does_not_show_is_left_out_there():
     document = example(clients={"shop": {"library": "librdkafka"}}, failures=["broker-crash"])
-    assert choose_failures(document, None, (), ["sim"]).left_out == {}
-    chosen = choose_failures(document, None, (), ["kafka"])
+    assert chosen_failures(document, None, (), ["sim"]).left_out == {}
+    chosen = chosen_failures(document, None, (), ["kafka"])
     assert list(chosen.left_out) == names(document, aimed=True) != []
     assert [plan.variant for plan in chosen.plans] == names(document)
 
@@ -236,35 +227,6 @@ def test_only_a_design_with_a_dangerous_window_has_cases_that_wait_for_it(client
     )
 
 
-def test_follower_in_the_rack_of_a_reader_is_a_target():
-    topics = {"orders": {"partitions": None, "replication-factor": None, "replicas": [["b1", "b2", "b3"]]}}
-    document = example(cluster={"topics": topics}, clients={"worker": None}, expect=[], failures=["broker-silent"])
-    assert names(document) == ["broker-silent-b1", "broker-silent-b2"]
-    reader = {"consume": "orders", "config": {"client.rack": "c"}}
-    assert "broker-silent-b3" in names(patched(document, {"clients": {"reader": reader}}))
-
-
-@pytest.mark.parametrize(
-    ("replicas", "shop"),
-    [
-        ([["b4", "b3", "b1"], ["b1", "b2", "b5"]], {}),
-        ([["b1", "b2", "b3"], ["b1", "b2", "b5"]], {"partition": 1}),
-        ([["b1", "b3", "b5"]], {}),
-    ],
-)
-def test_follower_that_is_a_target_serves_records_to_the_reader(replicas, shop):
-    brokers = [{"id": f"b{number}", "rack": rack} for number, rack in enumerate("abcccaa", 1)]
-    topics = {"orders": {"partitions": None, "replication-factor": None, "replicas": replicas}}
-    document = example(
-        cluster={"brokers": None, "topics": topics},
-        clients={"shop": shop, "worker": None, "reader": {"consume": "orders", "config": {"client.rack": "c"}}},
-        expect=[],
-        failures=["broker-silent"],
-    )
-    document["cluster"]["brokers"] = brokers
-    assert "broker-silent-b5" in names(document)
-
-
 @pytest.mark.parametrize(
     ("topic", "default", "is_replicated"),
     [({"replication-factor": 3}, 1, True), ({}, 3, True), ({"replication-factor": 1}, 3, False), ({}, 1, False)],
@@ -292,6 +254,11 @@ def test_rack_of_a_client_that_has_no_node_is_named():
 
 def test_failures_without_a_value_is_rejected():
     assert "failures: it has no value" in problem_of(read_document("{lab: v2, name: empty, failures: }"))
+
+
+def test_failure_waits_until_a_share_group_has_its_assignment():
+    worker = {"group": None, "committed": None, "share-group": "billing"}
+    assert step_of(example(clients={"worker": worker}, expect=[]), "controller-crash")["at"] == "7s"
 
 
 def test_failure_waits_for_a_new_group_to_join_and_commit():
@@ -346,51 +313,9 @@ def test_restart_leaves_out_a_broker_that_has_not_joined():
     assert step_of(example(cluster={"brokers": brokers}), "broker-restart")["rolling-restart"] == ["b1", "b2", "b3"]
 
 
-STATED = {"orders": {"partitions": None, "replication-factor": None, "replicas": [["b1", "b2"], ["b3", "b4"]]}}
-
-
-def four_brokers(*steps, topics=STATED, **cluster):
-    document = patched(example(**WITHOUT_RACKS), {"cluster": {"brokers": 4, "topics": topics, **cluster}})
-    return document | {"steps": list(steps), "failures": ["broker-crash"]}
-
-
-def targets_of(document):
-    return [step_of(document, name)["kill"] for name in names(document)]
-
-
-def test_sticky_producer_makes_every_leader_and_member_a_target():
+def test_sticky_producer_makes_every_member_a_target():
     document = example(clients={"shop": {"partitioner": "sticky"}})
-    assert names(document, "broker-silent") == ["broker-silent-b1", "broker-silent-b2", "broker-silent-b3"]
     assert len(names(document, "consumer-crash")) == 3
-
-
-@pytest.mark.parametrize(
-    ("step", "expected"),
-    [
-        ({"restart": "worker-1"}, ["b1", "b2", "coordinator(group:billing)"]),
-        ({"pause": "b4", "for": "20s"}, ["leader(orders-0)", "leader(orders-1)", "coordinator(group:billing)"]),
-        ({"stop": "b2"}, ["b1", "b3", "b4"]),
-        ({"remove-broker": "b2"}, ["b1", "b3", "b4"]),
-        ({"kill": ["b2", "worker-1"]}, ["b1", "b3", "b4"]),
-        ({"stop": "one(brokers)"}, ["leader(orders-0)", "leader(orders-1)", "coordinator(group:billing)"]),
-    ],
-)
-def test_own_step_on_a_broker_makes_each_running_leader_a_target(step, expected):
-    assert targets_of(four_brokers({"at": "1s", **step})) == expected
-
-
-@pytest.mark.thorough
-def test_broker_that_an_own_step_takes_down_later_or_for_a_while_is_still_a_target():
-    assert targets_of(four_brokers({"at": "40s", "stop": "b2"}, topics={})) == ["b1", "b2", "b3", "b4"]
-    assert len(targets_of(four_brokers({"at": "1s", "stop": "b2", "for": "1s"}, topics={}))) == 7
-
-
-def test_every_broker_is_a_target_if_a_step_creates_a_topic():
-    assert targets_of(four_brokers({"at": "0s", "create-topic": {"topic": "audit"}})) == ["b1", "b2", "b3", "b4"]
-
-
-def test_broker_that_is_also_a_controller_differs_from_one_that_is_not():
-    assert "b4" in targets_of(four_brokers(brokers=6, combined=True))
 
 
 def test_client_that_may_start_after_the_failures_is_rejected_unless_it_follows_them():

@@ -23,6 +23,7 @@ _RESERVED_STEPS = (
     "slow-work",
     "usual-work",
     "stated-duration",
+    "round-sent",
 )
 
 

@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import NamedTuple
 
 from fencepost.base.config.configs import Configs
-from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.faults.actions import FaultAction
-from fencepost.lab.operations.validation import topics_after
 from fencepost.lab.selectors import Name, Selector
 from fencepost.scenario.language.keys.failures import FAILURE_STEP
 from fencepost.scenario.language.planning.plan import Plan, PlannedStep
 
 _PLACEMENT_VERBS = ("add-partitions", "elect", "reassign")
-_RETURN_VERBS = ("add-broker", "heal", "restart", "start")
 
 
 class TopicSize(NamedTuple):
@@ -38,20 +34,6 @@ def changes_brokers(plan: Plan) -> bool:
     return any(step.verb in _PLACEMENT_VERBS or _node_selectors(plan, step) for step in steps)
 
 
-def adds_partitions(plan: Plan) -> bool:
-    """Whether a step creates partitions, whose brokers only a run shows."""
-    return any(step.verb in ("create-topic", "add-partitions") for step in plan.steps)
-
-
-def created_partitions(plan: Plan, failure_us: int) -> list[tuple[str, int]]:
-    """Return the topic and number of each partition that a step has created by the time of the failure."""
-    counts: Mapping[str, int] = {}
-    for step in plan.scenario.steps:
-        if (operation := step.argument("create-topic")) and step.at is not None and step.at < failure_us:
-            counts = topics_after(operation, counts)
-    return [(topic, index) for topic, count in counts.items() for index in range(count)]
-
-
 def topic_size(plan: Plan, name: str | None) -> TopicSize:
     """Return the size of a topic that is stated, or that a step creates."""
     if stated := plan.scenario.cluster.topics.get(name or ""):
@@ -64,26 +46,6 @@ def topic_size(plan: Plan, name: str | None) -> TopicSize:
         return TopicSize(created.partitions, created.replication_factor)
     configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
     return TopicSize(created.partitions, configs.integer("default.replication.factor"))
-
-
-def downed_nodes(plan: Plan, failure_us: int) -> set[str] | None:
-    """Return the nodes that steps have taken down by the time of the failure, or None if only a run can tell."""
-    steps = own_steps(plan)
-    may_return = any(step.verb in _RETURN_VERBS for step in steps)
-    names = (*(broker.name for broker in plan.cluster.brokers), *plan.cluster.controllers)
-    nodes: dict[Selector, str] = {Name(name): name for name in names}
-    downed: set[str] = set()
-    for step in steps:
-        selectors = _node_selectors(plan, step)
-        comes_later = step.at_us is not None and step.at_us > failure_us
-        if not selectors or not BY_VERB[step.verb].takes_down or comes_later:
-            continue
-        is_lasting = step.lasts_us is None and not may_return
-        has_fixed_time = step.at_us is not None and step.when is None
-        if not (is_lasting and has_fixed_time and nodes.keys() >= set(selectors)):
-            return None
-        downed.update(nodes[selector] for selector in selectors)
-    return downed
 
 
 def started_clients(plan: Plan) -> set[str]:

@@ -1,25 +1,13 @@
-"""Chooses the targets of the standard failures: one for each set of roles, so that like nodes add no cases.
-
-A seed decides where a topic without `replicas` is placed, and which nodes coordinate. Such a target is therefore a
-role, such as `leader(orders-0)`, which is resolved when the failure fires.
-"""
+"""The zones, members and producers that the standard failures concern. `broker_targets` has the brokers."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from math import ceil
 from typing import NamedTuple
 
 from fencepost.base.units import US_PER_SECOND
-from fencepost.lab.argument_text import as_argument
 from fencepost.scenario.language.keys.clients import Client, source_topics
-from fencepost.scenario.language.planning.failure_own_steps import (
-    adds_partitions,
-    changes_brokers,
-    created_partitions,
-    downed_nodes,
-    topic_size,
-)
+from fencepost.scenario.language.planning.failure_own_steps import changes_brokers, topic_size
 from fencepost.scenario.language.planning.plan import Plan
 
 ROUND_US_MAX = 120 * US_PER_SECOND
@@ -34,6 +22,8 @@ class Target(NamedTuple):
 
     name: str
     selector: str
+    is_optional: bool = False
+    """Whether the failure may hit nothing."""
 
 
 class Zone(NamedTuple):
@@ -118,131 +108,12 @@ def _copied_keys(plan: Plan, copier: Client) -> list[str] | None:
     return [key for client in producers for key in client.first_keys(_KEYS_MAX)]
 
 
-def _used_partitions(plan: Plan, topic: str) -> list[set[int]]:
-    """Return the partitions of a topic that each client uses. A failure must hit one of every set."""
+def _used_partitions(plan: Plan, topic: str) -> set[int]:
+    """Return the partitions of a topic that a client writes to or is assigned, or all if there are none."""
     clients = running_clients(plan).values()
-    used: list[set[int]] = []
-    for writer in (client for client in clients if client.writes == topic):
-        written = written_partitions(plan, writer)
-        # A sticky producer stays on one partition, which may be any of them.
-        used += [{index} for index in written] if writer.partitioner == "sticky" else [set(written)]
-    used += [{client.partition} for client in clients if topic in client.read_topics and client.partition is not None]
-    return used or [set(range(topic_size(plan, topic).partitions))]
-
-
-def broker_targets(plan: Plan, failure_us: int) -> list[Target]:
-    """Return a broker for each set of roles. With no more brokers than roles, return every broker.
-
-    With a share group, also return every broker. Each partition that it reads has a share coordinator, which depends
-    on the topic's ID, and which no selector names. The same holds for the partitions that a step adds.
-    """
-    of_topics = _all_leaders(plan) if changes_brokers(plan) else [*_stated_brokers(plan), *_partition_roles(plan)]
-    created = (_leader(topic, index) for topic, index in created_partitions(plan, failure_us))
-    by_role = [*of_topics, *created, *_coordinators(plan)]
-    if plan.cluster.combined:
-        by_role.append(Target("active-controller", "active-controller"))
-    downed = downed_nodes(plan, failure_us)
-    brokers = [name for name in first_brokers(plan) if name not in (downed or ())] or first_brokers(plan)
-    near_readers = (Target(name, name) for name in _read_followers(plan) if name in brokers)
-    by_role = list(dict.fromkeys((*by_role, *near_readers)))
-    has_share_group = any(client.share_group for client in running_clients(plan).values())
-    roles_suffice = len(by_role) < len(brokers) and not (has_share_group or adds_partitions(plan))
-    if downed is None or roles_suffice:  # a role is held by a broker that runs
-        return by_role or [Target(brokers[0], brokers[0])]
-    return [Target(name, name) for name in brokers]
-
-
-def _read_followers(plan: Plan) -> list[str]:
-    """Return the brokers from which a consumer may fetch although they do not lead: those in its `client.rack`."""
-    names = []
-    for client in running_clients(plan).values():
-        rack = client.merged_config.get("client.rack")
-        local = [broker.name for broker in plan.cluster.brokers if rack and broker.rack == rack]
-        for topic in client.read_topics if local else ():
-            names += _local_followers(plan, topic, local)
-    return names
-
-
-def _local_followers(plan: Plan, name: str, local: list[str]) -> list[str]:
-    """Return the `local` followers of a partition that each client uses. A local leader serves its readers itself."""
-    topic = plan.scenario.cluster.topics.get(name)
-    if topic is None or not topic.replicas:
-        return local
-    followers: list[str] = []
-    for partitions in _used_partitions(plan, name):
-        used = (topic.replicas[index] for index in sorted(partitions))
-        remote = (replicas for replicas in used if replicas[0] not in local)
-        followers += next(filter(None, ([own for own in local if own in replicas] for replicas in remote)), [])
-    return followers
-
-
-def leaders_written_by(plan: Plan, writer: Client) -> list[Target]:
-    """Return the leader of one partition that gets a client's records. A sticky producer may stay on any."""
-    partitions = written_partitions(plan, writer)
-    return [
-        _leader(writer.writes or "", index) for index in partitions[: None if writer.partitioner == "sticky" else 1]
-    ]
-
-
-def transaction_coordinator(plan: Plan, name: str) -> Target:
-    """Return the coordinator of an instance's transactions."""
-    transactional_id = as_argument(plan.clients[name].transactional_id or name)
-    return Target(f"txn-coordinator-{plan.stated_name(name)}", f"coordinator(txn:{transactional_id})")
-
-
-def _all_leaders(plan: Plan) -> list[Target]:
-    """Return the leader of each partition in use, for when the scenario's steps may have weakened any of them."""
-    return [
-        _leader(name, index)
-        for name in plan.scenario.cluster.topics
-        for index in sorted(set().union(*_used_partitions(plan, name)))
-    ]
-
-
-def _leader(topic: str, index: int) -> Target:
-    return Target(f"leader-{topic}-{index}", f"leader({topic}-{index})")
-
-
-def _stated_brokers(plan: Plan) -> list[Target]:
-    """Return one broker of each class that the scenario itself tells apart."""
-    roles: dict[str, set[object]] = {name: set() for name in first_brokers(plan)}
-    for name, topic in plan.scenario.cluster.topics.items():
-        used = _used_partitions(plan, name)
-        for index, replicas in enumerate(topic.replicas):
-            users = tuple(index in partitions for partitions in used)
-            for broker in roles.keys() & replicas:
-                roles[broker].add(
-                    (name, users, broker == replicas[0], len(replicas), broker in plan.cluster.controllers)
-                )
-    classes: dict[frozenset[object], str] = {}
-    for broker, own in roles.items():
-        if own:
-            classes.setdefault(frozenset(own), broker)
-    return [Target(broker, broker) for broker in classes.values()]
-
-
-def _partition_roles(plan: Plan) -> Iterator[Target]:
-    for name, topic in plan.scenario.cluster.topics.items():
-        if topic.replicas:
-            continue
-        chosen: list[int] = []
-        for partitions in sorted(_used_partitions(plan, name), key=len):
-            if partitions.isdisjoint(chosen):
-                chosen.append(min(partitions))
-        yield from (_leader(name, index) for index in chosen)
-        if topic.partitions < topic.replication_factor:  # some replicas then lead nothing
-            yield Target(f"follower-{name}-{chosen[0]}", f"one(followers({name}-{chosen[0]}))")
-
-
-def _coordinators(plan: Plan) -> list[Target]:
-    targets: dict[tuple[str, str], Target] = {}
-    for name, client in running_clients(plan).items():
-        if group := client.group or client.share_group or (client.transact and name):
-            target = Target(f"coordinator-{group}", f"coordinator(group:{as_argument(group)})")
-            targets.setdefault(("group", group), target)
-        if client.is_transactional:
-            targets.setdefault(("txn", plan.stated_name(name)), transaction_coordinator(plan, name))
-    return list(targets.values())
+    written = {index for client in clients if client.writes == topic for index in written_partitions(plan, client)}
+    assigned = {client.partition for client in clients if topic in client.read_topics and client.partition is not None}
+    return written | assigned or set(range(topic_size(plan, topic).partitions))
 
 
 def zones(plan: Plan) -> list[Zone]:
@@ -307,7 +178,7 @@ def may_be_idle(plan: Plan, member: Client) -> bool:
     size = sum(client.group == member.group for client in clients)
     for name in member.read_topics:
         partitions = topic_size(plan, name).partitions
-        has_idle_partition = len(set().union(*_used_partitions(plan, name))) < partitions
+        has_idle_partition = len(_used_partitions(plan, name)) < partitions
         has_sticky_writer = any(client.writes == name and client.partitioner == "sticky" for client in clients)
         if has_idle_partition or has_sticky_writer or partitions < size:
             return True

@@ -14,6 +14,7 @@ from fencepost.scenario.language.keys.client_configs import heartbeat_and_sessio
 from fencepost.scenario.language.keys.clients import Client
 from fencepost.scenario.language.keys.library_configs import value_in_effect
 from fencepost.scenario.language.planning import failure_targets as targets
+from fencepost.scenario.language.planning.broker_targets import leaders_written_by, transaction_coordinator
 from fencepost.scenario.language.planning.failure_own_steps import topic_size
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
 from fencepost.scenario.language.planning.plan import Plan
@@ -95,11 +96,11 @@ def of_brokers(plan: Plan, *, keeps_leader: bool) -> Iterator[tuple[Target, Wind
     """
     for stated, name in _writers(plan).items():
         client = plan.clients[name]
-        leaders = targets.leaders_written_by(plan, client)
+        leaders = leaders_written_by(plan, client)
         if client.is_transactional:
             window = _in_transaction(name, client)._replace(name=f"{stated}-in-transaction")
             yield from ((target, window) for target in leaders)
-            yield targets.transaction_coordinator(plan, name), window._replace(name="in-transaction")
+            yield transaction_coordinator(plan, name), window._replace(name="in-transaction")
         elif _may_duplicate(plan, client, keeps_leader=keeps_leader):
             yield from ((target, _unanswered(stated, target.selector)) for target in leaders)
 

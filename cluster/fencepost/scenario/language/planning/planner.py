@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import combinations
 from typing import Any, TypeVar
 
@@ -35,6 +36,7 @@ from fencepost.scenario.language.keys.library_configs import definition
 from fencepost.scenario.language.keys.scenario import KEY_PLACES, Scenario, check_schema
 from fencepost.scenario.language.node_counts import with_patch
 from fencepost.scenario.language.planning.accepted_outages import without_accepted_waits
+from fencepost.scenario.language.planning.broker_targets import BrokerChoice, every_broker, named_in
 from fencepost.scenario.language.planning.check_planner import plan_check
 from fencepost.scenario.language.planning.failure_documents import (
     omission_warnings,
@@ -80,7 +82,8 @@ def make_plans(document: Document, variants: Sequence[str | None], overrides: tu
     if not has_failures(document, overrides):
         return [_variant_plan(document, variant, overrides) for variant in variants]
     changed, _ = with_early_overrides(document, overrides)
-    failures = standard_failures(changed)
+    brokers = partial(named_in, set(filter(None, variants)) - set(check_schema(changed).variants))
+    failures = standard_failures(changed, brokers=brokers)
     return [_plan_with_failures(document, variant, overrides, failures) for variant in variants]
 
 
@@ -135,7 +138,8 @@ def _plan_with_failures(
     variants = _variants_with(failures.cases, changed)
     cases = [*failures.cases, *failures.spare_cases]
     if overrides and variant not in (None, *variants, *(case.name for case in cases)):
-        cases += standard_failures(document).cases  # a search keeps its cases, even if a change makes one redundant
+        # A search keeps its cases, even if a change makes one redundant.
+        cases += standard_failures(document, brokers=partial(named_in, [variant or ""])).cases
     case = next((case for case in cases if case.name == variant), None)
     if case is None:
         plan = _variant_plan(with_long_form(document) | {"variants": variants}, variant, overrides)
@@ -148,7 +152,15 @@ def _plan_with_failures(
     return replace(plan, is_overridden=bool(overrides), overridden_paths=paths, warnings=case.notes)
 
 
-def standard_failures(document: Document, overrides: tuple[str, ...] = ()) -> StandardFailures:
+def plan_rehearsal(document: Document, overrides: tuple[str, ...], case: FailureCase) -> Plan:
+    """Plan the case of a `Rehearsal`. It has no failure, so the overrides of that step do not apply."""
+    changed, _ = with_early_overrides(with_default_ids(document), overrides)
+    return _variant_plan(changed | {"variants": {case.name: case.variant}}, case.name, ())
+
+
+def standard_failures(
+    document: Document, overrides: tuple[str, ...] = (), brokers: BrokerChoice = every_broker
+) -> StandardFailures:
     """Return the cases of a scenario's `failures`, of which there are none without that key. Raises ScenarioError."""
     if not has_failures(document, overrides):
         return StandardFailures()
@@ -156,12 +168,14 @@ def standard_failures(document: Document, overrides: tuple[str, ...] = ()) -> St
     wanted = check_schema(document).failures
     if wanted is None:
         return StandardFailures()
-    return generate(_variant_plan(with_placeholder(document), None, ()), wanted, document)
+    return generate(_variant_plan(with_placeholder(document), None, ()), wanted, document, brokers)
 
 
-def with_failures(document: Document, overrides: tuple[str, ...] = ()) -> Document:
+def with_failures(
+    document: Document, overrides: tuple[str, ...] = (), brokers: BrokerChoice = every_broker
+) -> Document:
     """Return a document whose `variants` begin with the cases of its `failures`. Raises ScenarioError."""
-    cases = standard_failures(document, overrides).cases
+    cases = standard_failures(document, overrides, brokers).cases
     return document | {"variants": _variants_with(cases, document)} if cases else document
 
 
@@ -174,9 +188,11 @@ def _variants_with(cases: Sequence[FailureCase], document: Document) -> Document
     return generated | own
 
 
-def make_all_plans(document: Document, overrides: tuple[str, ...] = ()) -> tuple[Plan, ...]:
+def make_all_plans(
+    document: Document, overrides: tuple[str, ...] = (), brokers: BrokerChoice = every_broker
+) -> tuple[Plan, ...]:
     """Return the plans of the base scenario and of every variant, so that all of them are validated."""
-    variants = check_schema(with_failures(document, overrides)).variants
+    variants = check_schema(with_failures(document, overrides, brokers)).variants
     return tuple(make_plans(document, [None, *variants], overrides))
 
 

@@ -1,7 +1,7 @@
 """Generates the standard failures of a scenario. Each case is an ordinary variant, whose name begins with its kind.
 
-`failure_targets` chooses what fails, and `failure_windows` the moments that a case waits for. Each case lasts until it
-has settled.
+The caller chooses the brokers that fail, `failure_targets` the zones and members, and `failure_windows` the moments
+that a case waits for. Each case lasts until it has settled.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product
 from math import ceil
-from typing import Any
+from typing import Any, NamedTuple
 
 from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.wording import listed
@@ -24,6 +24,7 @@ from fencepost.scenario.language.keys.scenario import SETTLED, check_schema
 from fencepost.scenario.language.planning import failure_targets as targets
 from fencepost.scenario.language.planning import failure_windows as windows
 from fencepost.scenario.language.planning import imported_cases
+from fencepost.scenario.language.planning.broker_targets import BrokerChoice
 from fencepost.scenario.language.planning.failure_documents import without_failure, without_under
 from fencepost.scenario.language.planning.failure_own_steps import started_clients, topic_size
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
@@ -47,6 +48,9 @@ _KUBERNETES_SHARE = 0.25
 _WINDOW_WAIT_US = 10 * US_PER_SECOND
 _HEARTBEAT_APIS = ["Heartbeat", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat"]
 _ALL_LINKS = "brokers -> brokers"
+_REHEARSAL = "rehearsal-of-failures"
+_HARMLESS_FAULT = {"slow": _ALL_LINKS, "latency": "1ms", "for": "1ms", "optional": True}
+"""The scenario's own steps may heal the failure, or follow its end."""
 _EVERY_CASE = {"timer-phases": "varied", "overtime": True}
 
 Step = dict[str, Any]
@@ -73,6 +77,16 @@ class FailureCase:
         return {"failure": self.kind, "patch": self.patch} | ({"verdicts": {**self.verdicts}} if self.verdicts else {})
 
 
+class Rehearsal(NamedTuple):
+    """A case without a failure, which shows what the brokers do. A failure would begin between the two times."""
+
+    case: FailureCase
+    first_us: int
+    last_us: int
+    kinds: Collection[StandardKind]
+    """The kinds whose targets it chooses."""
+
+
 @dataclass(frozen=True)
 class StandardFailures:
     """The cases of a scenario, and the reason for each kind of `all` that does not apply."""
@@ -84,6 +98,7 @@ class StandardFailures:
     is_all: bool = False
     under: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """The kinds of each check that applies only to some."""
+    rehearsal: Rehearsal | None = None
 
 
 @dataclass(frozen=True)
@@ -127,7 +142,7 @@ def _kind_options(kind: StandardKind, numbers_us: Mapping[str, int]) -> Step:
     return {key: time_text(time_us) for key, time_us in numbers_us.items()} | dict(KINDS[kind].options)
 
 
-def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailures:
+def generate(plan: Plan, wanted: Failures, document: Document, brokers: BrokerChoice) -> StandardFailures:
     """Return the cases for a document. `plan` is its plan with a placeholder for the failure at 0s.
 
     Raises ScenarioError if a listed kind does not apply, or a check could not see a failure.
@@ -139,7 +154,7 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
     if plan.scenario.overtime is False:
         raise ScenarioError(["overtime: `failures` needs it, to see how long each wait lasts: remove overtime: false"])
     under = {check.id: check.under for check in check_schema(document).expect if check.under}
-    generator = _Generator(plan, wanted, document, under)
+    generator = _Generator(plan, wanted, document, under, brokers(plan))
     generator.require_started_clients()
     generator.require_load()
     chosen = wanted.named_kinds | {name for name, kind in KINDS.items() if kind.is_in_all and wanted.is_all}
@@ -150,7 +165,9 @@ def generate(plan: Plan, wanted: Failures, document: Document) -> StandardFailur
     _require_tried(under, chosen, left_out)
     cases = [case for kind in KINDS if kind in chosen and kind not in left_out for case in generator.cases(kind)]
     spare = [case for case in cases if case.is_spare]
-    return StandardFailures([case for case in cases if case not in spare], left_out, spare, wanted.is_all, under)
+    needed_cases = [case for case in cases if not case.is_spare]
+    rehearsal = generator.rehearsal(chosen - left_out.keys())
+    return StandardFailures(needed_cases, left_out, spare, wanted.is_all, under, rehearsal)
 
 
 def _require_tried(under: Mapping[str, Sequence[str]], chosen: Collection[str], left_out: Mapping[str, str]) -> None:
@@ -167,17 +184,24 @@ def _require_tried(under: Mapping[str, Sequence[str]], chosen: Collection[str], 
 
 
 class _Generator:
-    def __init__(self, plan: Plan, wanted: Failures, document: Document, under: Mapping[str, Sequence[str]]) -> None:
+    def __init__(
+        self,
+        plan: Plan,
+        wanted: Failures,
+        document: Document,
+        under: Mapping[str, Sequence[str]],
+        brokers: Sequence[Target],
+    ) -> None:
         self._plan, self._wanted, self._document, self._under = plan, wanted, document, under
         self._round_us, self._sparse = targets.round_us(plan), targets.sparse_producers(plan)
         configs = Configs.of({**plan.cluster.presets, **plan.cluster.properties}, plan.cluster.profile)
         self._clients = targets.running_clients(plan)
         self._jitter_us = plan.scenario.step_jitter if "step-jitter" in document else _JITTER_US
         self._lag_us = min(LAG_US, configs.integer("replica.lag.time.max.ms") * 1000 // 2)
-        self._at_us = wanted.at or self._settled_us()
-        self._brokers = targets.broker_targets(plan, self._at_us)
+        self._at_us = wanted.at or self._settled_us(configs)
+        self._brokers = brokers
 
-    def _settled_us(self) -> int:
+    def _settled_us(self, configs: Configs) -> int:
         """Return when every client has started, and every new group has joined and committed once."""
         started_us = max((client.starts for client in self._clients.values()), default=0)
         if started_clients(self._plan):  # a seed may delay that step more than the failure
@@ -185,6 +209,8 @@ class _Generator:
         joined_us = startup_end_us(self._plan)
         has_new_group = joined_us > 0
         warm_up_us = joined_us + _FIRST_COMMIT_US if has_new_group else _AT_US
+        if any(client.share_group for client in self._clients.values()):  # its second heartbeat brings an assignment
+            warm_up_us = max(warm_up_us, configs.integer("group.share.heartbeat.interval.ms") * 1000 + _AT_US)
         return started_us + warm_up_us
 
     def require_started_clients(self) -> None:
@@ -247,6 +273,26 @@ class _Generator:
         if is_brief and KINDS[kind].victim == "disk":  # no source says which replicas a real disk has, so one suffices
             return [case for case in cases if imported_cases.is_reported(self._plan, case.name)] or cases
         return cases
+
+    def rehearsal(self, kinds: Collection[StandardKind]) -> Rehearsal | None:
+        """Return the rehearsal for some kinds, unless none of them has a choice of brokers."""
+        of_one_broker = (kind for kind in kinds if KINDS[kind].victim in ("broker", "disk"))
+        choosing = [kind for kind in of_one_broker if not imported_cases.targets(self._plan, kind)]
+        if not choosing:
+            return None
+        steps: list[Step] = [
+            {"id": FAILURE_STEP, "at": time_text(self._at_us), **_HARMLESS_FAULT},
+            {"id": "round-sent", "after": f"{FAILURE_STEP} + {time_text(self._round_us)}", "note": "It may settle."},
+            *(_first_records(name, records, FAILURE_STEP) for name, records in self._sparse.items()),
+        ]
+        patch = self._settling_after(steps) | self._with_only([], {})
+        last_us = max(self._at_us, self._lag_us + US_PER_SECOND) + self._jitter_us
+        return Rehearsal(FailureCase(_REHEARSAL, NO_FAILURE, patch), self._at_us, last_us, choosing)
+
+    def _settling_after(self, steps: Sequence[Step]) -> Document:
+        """Return the patch that adds some steps, varies their times, and keeps the load until the run has settled."""
+        patch = {"duration": SETTLED, "steps": {step["id"]: step for step in steps}}
+        return patch | self._unless_stated({"step-jitter": time_text(_JITTER_US), **_EVERY_CASE})
 
     def _with_racing_member(self, kind: StandardKind, failure: _Failure) -> _Failure:
         """Three seeds would often miss the phase of a heartbeat at which a silence outlasts a session."""
@@ -316,7 +362,8 @@ class _Generator:
         return {KINDS[kind].verb: argument, **_kind_options(kind, self._wanted.numbers_us(kind))}
 
     def _failure_of(self, kind: StandardKind, target: Target) -> _Failure:
-        return _Failure(target.name, self._step(kind, target.selector), self._wanted.numbers_us(kind).get("for", 0))
+        action = self._step(kind, target.selector) | ({"optional": True} if target.is_optional else {})
+        return _Failure(target.name, action, self._wanted.numbers_us(kind).get("for", 0))
 
     def _failures(self, kind: StandardKind) -> Iterator[_Failure]:
         plan, numbers_us = self._plan, self._wanted.numbers_us(kind)
@@ -328,7 +375,9 @@ class _Generator:
                 for target, (number, path) in product(
                     of_import or self._brokers, enumerate(plan.cluster.log_dirs.paths, 1)
                 ):
-                    yield _Failure(f"{target.name}-{number}", self._step(kind, target.selector) | {"directory": path})
+                    yield _Failure(
+                        f"{target.name}-{number}", self._failure_of(kind, target).action | {"directory": path}
+                    )
             case "controller":
                 yield from (self._failure_of(kind, target) for target in of_import or [Target("", "active-controller")])
             case "all-nodes":
@@ -392,9 +441,7 @@ class _Generator:
         if needs_connections:
             steps += (_opening_records(name, records, at_us) for name, records in sparse.items())
         steps = imported_cases.with_erased_storage(self._plan, steps)
-        patch = {"duration": SETTLED, "steps": {step["id"]: step for step in (*steps, *self._least_duration())}}
-        patch |= failure.changes
-        patch |= self._unless_stated({"step-jitter": time_text(_JITTER_US), **_EVERY_CASE})
+        patch = self._settling_after([*steps, *self._least_duration()]) | failure.changes
         name = f"{kind}-{failure.target}".removesuffix("-")
         checks = [check for check in self._checks_under(kind) if _judges_records(check) or not failure.lags]
         if not failure.lags:

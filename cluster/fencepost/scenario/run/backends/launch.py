@@ -189,13 +189,14 @@ def run_in_simulation(
 
 
 def record_in_simulation(
-    plan: Plan, seed: int, on_simulation: Callable[[Simulation], None], *, is_hashing: bool = True
+    plan: Plan, seed: int, on_simulation: Callable[[Simulation], None] | None = None, *, is_hashing: bool = True
 ) -> tuple[Sequence[Traced], str]:
     """Return the trace and the trace hash of `run_in_simulation`, without evaluating its checks."""
 
     async def main(simulation: Simulation) -> Sequence[Traced]:
         simulation.unsubscribe(simulation.trace.events.append)
-        on_simulation(simulation)
+        if on_simulation is not None:
+            on_simulation(simulation)
         return await record_plan(plan, SimTarget(simulation, plan.cluster), seed)
 
     _import_simulated_code(plan)

@@ -155,7 +155,7 @@ function runButton(draft) {
   if (!draft?.form) return null;
   const { combinations, seeds, problems, has_range: hasRange } = draft.form;
   const size = [
-    combinations > 1 && count(combinations, draft.form.failures ? "case" : "combination"),
+    combinations > 1 && count(combinations, draft.form.failures ? "row" : "combination"),
     seeds > 1 && count(seeds, "seed"),
   ];
   const label = hasRange ? "Find the threshold" : `Run ${size.filter(Boolean).join(" × ")}`.trim();
