@@ -24,23 +24,31 @@ _EXPECTED_TYPES = {
 
 
 def problems_of(
-    document: Any, error: ValidationError, describe_key: Callable[[UnknownKeyError], str] = str
+    document: Any,
+    error: ValidationError,
+    describe_key: Callable[[UnknownKeyError], str] = str,
+    *,
+    within: Sequence[str] = (),
+    whole: str = "scenario",
 ) -> tuple[str, ...]:
-    """Return one line for each validation error."""
+    """Return one line for each validation error.
+
+    `within` is the path of a document that is part of another. `whole` is the place of an error that has no path.
+    """
 
     def describe(problem: Mapping[str, Any]) -> str:
         cause = problem.get("ctx", {}).get("error")
         return describe_key(cause) if isinstance(cause, UnknownKeyError) else describe_error_detail(problem)
 
-    problems = [(_where(document, problem["loc"]), problem) for problem in error.errors()]
+    problems = [("/".join([*within, *_path(document, each["loc"])]) or whole, each) for each in error.errors()]
     others = [f"{where}/" for where, problem in problems if not _is_list_for_number(problem)]
 
     def has_better_error(where: str, problem: Mapping[str, Any]) -> bool:
         """Where a number or a list is allowed, an invalid list has its own error."""
         return _is_list_for_number(problem) and any(other.startswith(f"{where}/") for other in others)
 
-    lines = (f"{where}: {describe(problem)}" for where, problem in problems if not has_better_error(where, problem))
-    return tuple(dict.fromkeys(lines))
+    described = ((where, describe(problem)) for where, problem in problems if not has_better_error(where, problem))
+    return tuple(dict.fromkeys(f"{where}: {text}" if where else text for where, text in described))
 
 
 def _is_list_for_number(problem: Mapping[str, Any]) -> bool:
@@ -93,8 +101,8 @@ def _short(given: object) -> str:
     return text if len(text) <= 60 else f"{text[:57]}..."
 
 
-def _where(document: Any, location: Sequence[int | str]) -> str:
-    """Format an error location as a path such as `steps/crash/kill`. List items are named by their ID."""
+def _path(document: Any, location: Sequence[int | str]) -> list[str]:
+    """Return the parts of an error's path, such as `steps/crash/kill`. List items are named by their ID."""
     parts: list[str] = []
     at: Any = document
     for part in location:
@@ -105,4 +113,4 @@ def _where(document: Any, location: Sequence[int | str]) -> str:
             at = at[part]
             parts.append(str(part))
         # other parts are pydantic's own names, such as a union member's, and are skipped
-    return "/".join(parts) or "scenario"
+    return parts

@@ -122,7 +122,7 @@ def read_goal(keys: Mapping[str, Any], topics: Collection[str]) -> Goal:
         if goal.output_topics:
             _ = goal.verify  # it validates the contract against the topics
     except ValidationError as error:
-        problems = (problem.removeprefix("scenario: ") for problem in problems_of(document, error))
+        problems = problems_of(document, error, whole="")
         raise LabError(f"Invalid goal: {'; '.join(problems)}.", _REMEDY, USAGE) from None
     for name in goal.topics:
         if name not in topics:

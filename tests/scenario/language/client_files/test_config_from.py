@@ -7,6 +7,7 @@ import pytest
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
 from fencepost.scenario.language.planning.resolved import resolved_document
 from fencepost.scenario.language.project_file import located
+from fencepost.scenario.language.setting_names import with_setting
 
 LIBRDKAFKA = {"library": "librdkafka"}
 UNNEEDED = """
@@ -178,6 +179,14 @@ def test_file_that_is_named_after_the_other_side_still_applies(app):
 def test_only_file_of_a_copier_gives_the_other_side_only_its_own_settings(app):
     planned = app("copier", {"consumer.properties": "acks=1\nrequest.timeout.ms=4000"})
     assert (planned.client.acks, planned.config) == (1, {"consumer.request.timeout.ms": "4000"})
+
+
+def test_damaged_record_of_a_saved_run_is_rejected_with_its_place(app):
+    saved = resolved_document(app("producer", {"a": "linger.ms=1"}).plan, 1)
+    saved["client-files"]["app"]["origins"][0]["place"] = "a"
+    for use in (make_plan, lambda document: with_setting(document, "clients/app/acks=1")):
+        with pytest.raises(ScenarioError, match=r"^client-files/app/origins/0/place: write a mapping"):
+            use(saved)
 
 
 def test_variant_reads_another_file(app, tmp_path):

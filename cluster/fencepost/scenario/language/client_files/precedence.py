@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import suppress
 
 from pydantic import ValidationError
 
 from fencepost.analysis.scenario_defaults import default_library
+from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.client_files import names
 from fencepost.scenario.language.document import Document, patched
 from fencepost.scenario.language.keys.clients import split_prefix
 from fencepost.scenario.language.keys.config_from import CLIENT_FILES, ClientFiles, Origin
 from fencepost.scenario.language.keys.scenario import Scenario
+from fencepost.scenario.language.validation_errors import problems_of
 
 CLIENT_KEYS = ("acks", "transactional-id", "commit", "commit-each", "instances")
 """The settings that are keys of a client, and not in its `config`."""
@@ -55,7 +56,7 @@ def _commits_automatically(stated: Mapping[str, object]) -> bool:
 def without_replaced(document: Document) -> Document:
     """Remove the files' values that a variant or an override replaces under another name, such as an alias.
 
-    This precedes validation, to which the two would be a conflict.
+    This precedes validation, to which the two would be a conflict. Raises ScenarioError for an invalid record.
     """
     for name, files, keys in _clients_with_files(document):
         library, values = str(keys.get("library", default_library(document))), values_of(keys)
@@ -68,14 +69,20 @@ def without_replaced(document: Document) -> Document:
 
 
 def _clients_with_files(document: Document) -> Iterator[tuple[str, ClientFiles, Document]]:
-    """Yield the name, the files and the keys of each. A malformed part is left for validation to report."""
+    """Yield the name, the files and the keys of each. A section that is no mapping is left for validation to report."""
     records, clients = document.get(CLIENT_FILES), document.get("clients")
     if not isinstance(records, dict) or not isinstance(clients, dict):
         return
     for name, record in records.items():
-        with suppress(ValidationError):
-            if isinstance(clients.get(name), dict):
-                yield name, ClientFiles.model_validate(record), clients[name]
+        if isinstance(clients.get(name), dict):
+            yield name, _client_files(name, record), clients[name]
+
+
+def _client_files(name: str, record: object) -> ClientFiles:
+    try:
+        return ClientFiles.model_validate(record)
+    except ValidationError as error:
+        raise ScenarioError(problems_of(record, error, within=(CLIENT_FILES, name))) from None
 
 
 def file_warnings(document: Document, scenario: Scenario) -> Iterator[str]:
