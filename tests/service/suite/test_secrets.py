@@ -643,7 +643,13 @@ def test_text_beside_a_token_is_saved(text, saved):
 
 
 @pytest.mark.parametrize(
-    "name", ["totals.2.csv", "glft-report.csv", "ya29.txt", "s.readTheNextBatchOfOrders", "dp.st.yaml", "4b1d" * 10]
+    "name",
+    [
+        *("totals.2.csv", "glft-report.csv", "ya29.txt", "s.readTheNextBatchOfOrders", "dp.st.yaml", "4b1d" * 10),
+        *("ATATT3-orders.csv", "NRAK-1234", "gsk_clinical_trial_results_by_site_2024", "sk-or-v1-routing-events"),
+        *("EAAccessibilityReport.csv", "EAA" + "0F" * 30 + "0", "EAA" + "0F" * 62 + "0", "sq0csp-notes.txt"),
+        *("runs/1//0001/orders.csv", "runs/1//0001-Orders-By-Customer-And-Region-Of-The-First-Quarter.csv"),
+    ],
 )
 def test_name_that_begins_like_a_token_is_saved(name):
     assert saved_program({"run": ["app", name]})["run"] == ["app", name]
@@ -674,6 +680,16 @@ def test_topic_name_with_the_prefix_of_a_token_is_saved(name):
         "hvr." + "Example0" * 3,
         "glptt-" + "abcdef" * 7,
         "xoxb-" + "1234567890-" * 2 + "example",
+        "ATATT3" + "Example0-_" * 17 + "Example=" + "0" * 8,
+        "NRAK-" + "EXAMPLE00" * 3,
+        "NRII-" + "Example-" * 3 + "Example0",
+        "gsk_" + "Example0" * 6 + "0000",
+        "sk-or-v1-" + "abcdef00" * 8,
+        "1//0" + "Example0-_" * 10,
+        "EAAG" + "Example0" * 22,
+        "EAAA" + "Example0-_" * 6,
+        "sq0atp-" + "Example0-_" * 2 + "00",
+        "sq0csp-" + "Example0-_" * 4 + "000",
     ],
 )
 def test_token_is_masked_whole(token):

@@ -17,11 +17,14 @@ _BODIES = {
     r"[A-Za-z0-9]{20,}": (
         r"sk-",  # OpenAI
         r"LTAI",  # Alibaba
+        r"NRAK-",  # New Relic
     ),
     r"[A-Za-z0-9]{30,}": (
         *("npm_", "hf_", "api_org_", "rubygems_", "CLOJARS_", "AKCp", "cmVmd"),  # package registries
         *("p8e-", "ico-", "lin_api_", "ntn_", "pplx-", "pnu_", "pul-", "rdme_", "sntryu_", "EZ[AT]K"),
         *("AGE-SECRET-KEY-1", "shippo_(?:live|test)_", "s-s4t2(?:ud|af)-"),
+        r"gsk_",  # Groq
+        r"sk-or-v1-",  # OpenRouter
         r"dp\.(?:ct|pt|sa|scim|audit|st(?:\.[a-z0-9_-]{2,35})?)\.",  # Doppler
         r"dt0c01\.[A-Za-z0-9]{24}\.",  # Dynatrace
         r"pat[A-Za-z0-9]{14}\.",  # Airtable
@@ -33,13 +36,14 @@ _BODIES = {
         r"SG\.[\w-]{16,}\.",  # SendGrid
         r"[ps]at\.[\w-]{22}\.[A-Za-z0-9]{24}\.",  # Harness
     ),
-    r"[\w-]{20,}": ("AIza", "GOCSPX-", "pypi-AgE", "GR1348941", "sq0atp-"),
+    r"[\w-]{20,}": ("AIza", "GOCSPX-", "pypi-AgE", "GR1348941", "sq0(?:atp|csp)-", "NRII-"),
     r"[\w-]{40,}": ("fo1_", "HRKU-", "PMAK-", "sgp_", "sha256~", "tk-us-", "xkeysib-", r"v1\.0-[a-f0-9]{24}-"),
     r"[\w-]{130,}": (r"sl\.(?:u\.)?",),  # Dropbox
     r"[\w=-]{40,}": ("duffel_(?:live|test)_", "fio-u-", r"[A-Za-z0-9]{14}\.atlasv1\."),
+    r"[\w=-]{100,}": (r"ATATT3",),  # Atlassian
     r"[A-Za-z0-9+/]{56,}={0,3}": (
         r"cflt",  # Confluent Cloud
-        *("ABSK", "EAA[MC]", "bedrock-api-key-", "fm(?:1[ar]|2)_", "ops_eyJ", "eyJrIjoi"),
+        *("ABSK", "bedrock-api-key-", "fm(?:1[ar]|2)_", "ops_eyJ", "eyJrIjoi"),
     ),
     rf"[\w-]{{10,}}{_DOTTED}": (
         r"ghs_",  # GitHub's installation tokens may end with a JWT
@@ -73,6 +77,8 @@ _OTHER_FORMS = (
     r"sk\.eyJ[\w-]{40,}\.[\w-]{20,}",  # Mapbox
     r"00[A-Za-z0-9]{13}![\w.]{95,}\w",  # Salesforce
     r"[MNO][DTjz][A-Za-z0-9]{22,24}\.[\w-]{6}\.[\w-]{27,}",  # Discord. The first part is a number in Base64
+    r"(?<!/)1//0[\w-]{40,}",  # Google's refresh tokens. A path may have the same characters
+    r"EAA(?![0-9A-F]+\b)(?:[\w-]{61}(?![\w-])|[A-Za-z0-9]{57,})",  # Square and Facebook, but not a hash in upper case
     # These prefixes also begin ordinary words and hashes, so the exact length counts.
     r"SK[0-9a-fA-F]{32}\b",  # Twilio
     r"API-[A-Z0-9]{26}\b",  # Octopus Deploy
