@@ -123,7 +123,7 @@ def test_feedback_says_what_happened_for_each_kind_of_goal(number, wrong, text):
 )
 def test_condition_is_quoted_only_where_it_has_no_words(condition, observed, text):
     vocabulary = Vocabulary(("b1",), ("p1",), {"orders": 1}, extra_values={"waiting(p1)": ExtraValue(lambda: 5)})
-    assert unmet_condition(parse_expression(condition, vocabulary), observed) == f"The goal needs {text} was 5."
+    assert unmet_condition(parse_expression(condition, vocabulary), observed, "5") == f"The goal needs {text} was 5."
 
 
 @pytest.mark.thorough

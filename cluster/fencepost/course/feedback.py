@@ -53,20 +53,24 @@ def _finding(check: CheckResult, result: RunResult, condition: Expression | None
     observed = check.observed or check.detail
     if condition is None:
         return f"The goal needs {check.statement}, but{when} {observed}."
-    return unmet_condition(condition, observed, when, is_forbidden=check.kind == "never")
+    return unmet_condition(condition, observed, check.observed_value, when, is_forbidden=check.kind == "never")
 
 
-def unmet_condition(condition: Expression, observed: str, when: str = "", *, is_forbidden: bool = False) -> str:
-    """Return a sentence that contrasts a goal's condition with the observed values, such as `lag(r1) was 71`."""
+def unmet_condition(
+    condition: Expression, observed: str, value: str, when: str = "", *, is_forbidden: bool = False
+) -> str:
+    """Return a sentence that contrasts a goal's condition with what was observed, such as `lag(r1) was 71`.
+
+    `value` is that of its only term, such as `71`, or empty.
+    """
     is_amount = condition.bound is not None and condition.bound >= 0  # a negative number is a code, as in acks=-1
     limits_one_term = is_amount and bool(condition.terms) and condition.operator in _OPERATORS
     if not limits_one_term:
         return f"The goal {'rules out' if is_forbidden else 'needs'} {condition.text}, but{when} {observed}."
     (term,) = condition.terms
     demand = f"{'never ' if is_forbidden else ''}to be {_OPERATORS[condition.operator]}{condition.bound}"
-    # A value such as a lag does not exist until its client has started.
-    observed = observed.replace(term.text, "it", 1).replace("it was none, ", "it was ")
-    return f"The goal needs {term_in_words(term)} {demand}, but{when} {observed}."
+    found = f"it was {value}" if value else observed
+    return f"The goal needs {term_in_words(term)} {demand}, but{when} {found}."
 
 
 def term_in_words(term: Term) -> str:

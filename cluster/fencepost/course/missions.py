@@ -73,7 +73,9 @@ class MissionProgress:
         grown = {text: value for text, value in self._kept.items() if value}
         sentences = [f"{_growth_text(grown)}."] if grown else []
         false = [self._expressions[text] for text in dict.fromkeys(goal.when) if not self._holds([text])]
-        sentences += (unmet_condition(condition, current_values(condition, self._scope)) for condition in false)
+        for condition in false:
+            value = current_values(condition, self._scope, of_only_term=True)
+            sentences.append(unmet_condition(condition, current_values(condition, self._scope), value))
         for text, needed in goal.grows.items():
             if (growth := self._growth(text)) < needed:
                 words = term_in_words(self._expressions[text].terms[0])

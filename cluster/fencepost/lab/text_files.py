@@ -39,6 +39,12 @@ _CHUNK_BYTES = 1 << 16
 _inputs: ContextVar[set[Path]] = ContextVar("inputs")
 
 
+class UnreadableFile(LabError):
+    """A file cannot be read as text. `problem` is the cause without the file's name and the full stop."""
+
+    problem = ""
+
+
 @contextmanager
 def tracking_inputs() -> Iterator[None]:
     """Remember the files that are read during one command."""
@@ -66,9 +72,9 @@ def read_text(path: Path, *, bytes_max: int = FILE_BYTES_MAX) -> str:
         with path.open("rb") as file:
             content = file.read(bytes_max + 1)
     except OSError as error:
-        raise LabError(f"{path} cannot be read: {error.strerror or error}.", "Name a text file.", USAGE) from error
+        raise _cannot_be_read(path, error) from error
     if len(content) > bytes_max:
-        raise LabError(f"{path} is larger than {bytes_max >> 20} MiB.", "Check the file name.", USAGE)
+        raise _unreadable(f"{path} ", f"is larger than {bytes_max >> 20} MiB", "Check the file name.")
     return "".join(_decoded(io.BytesIO(content), str(path)))
 
 
@@ -105,7 +111,7 @@ def file_lines(path: Path) -> Iterator[str]:
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise LabError(f"{path} is not a valid gzip file: {error}.", "Copy or create it again.", USAGE) from error
     except OSError as error:
-        raise LabError(f"{path} cannot be read: {error.strerror or error}.", "Name a text file.", USAGE) from error
+        raise _cannot_be_read(path, error) from error
 
 
 def _decoded(stream: BinaryIO, name: str, *, allows_nul: bool = False) -> Iterator[str]:
@@ -128,6 +134,15 @@ def _decoded(stream: BinaryIO, name: str, *, allows_nul: bool = False) -> Iterat
     yield newlines.decode("", final=True)
 
 
-def _not_text(name: str, line: int) -> LabError:
-    cause = f"{name}, line {line}, is not UTF-8, or UTF-16 with a byte-order mark."
-    return LabError(cause, "Save it as UTF-8.", USAGE)
+def _not_text(name: str, line: int) -> UnreadableFile:
+    return _unreadable(f"{name}, ", f"line {line}, is not UTF-8, or UTF-16 with a byte-order mark", "Save it as UTF-8.")
+
+
+def _cannot_be_read(path: Path, error: OSError) -> UnreadableFile:
+    return _unreadable(f"{path} ", f"cannot be read: {error.strerror or error}", "Name a text file.")
+
+
+def _unreadable(subject: str, problem: str, remedy: str) -> UnreadableFile:
+    error = UnreadableFile(f"{subject}{problem}.", remedy, USAGE)
+    error.problem = problem
+    return error

@@ -188,7 +188,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
     if setup is not None and setup.failed_run is not None:
         run, setup.failed_run = setup.failed_run, None
         if report.failed:
-            parts = [lambda: _lead_with(report, run.headline, run.summary)]
+            has_summary = call.excinfo is not None and call.excinfo.value is run.verdict_error
+            parts: list[Callable[[], str]] = [] if has_summary else [lambda: _lead_with(report, run)]
             # by default, write one report per test, because a thousand seeds may fail
             if not setup.has_report or item.config.getoption("fencepost_reports"):
                 setup.has_report = True
@@ -247,17 +248,15 @@ def _has_account(error: BaseException) -> bool:
     return any(account["harm"] for account in error.result["accounts"])
 
 
-def _lead_with(report: Any, headline: str, summary: str) -> str:
+def _lead_with(report: Any, run: Any) -> str:
     """Put the seed and the faults above the traceback, and return the part of the summary that is still missing."""
     from _pytest._code.code import ReprEntryNative  # pytest has no public way to prepend to a report
 
-    if headline.partition("\n")[0] in report.longreprtext:  # a failed check's message starts with the summary
-        return ""
     if not getattr(report.longrepr, "chain", None):
-        return summary
+        return str(run.summary)
     traceback = report.longrepr.chain[0][0]
-    traceback.reprentries = [ReprEntryNative([f"{headline}\n"]), *traceback.reprentries]
-    return summary.removeprefix(headline).lstrip("\n")
+    traceback.reprentries = [ReprEntryNative([f"{run.headline}\n"]), *traceback.reprentries]
+    return str(run.events)
 
 
 def _add_section(report: pytest.TestReport, title: str, parts: list[Callable[[], str]]) -> None:

@@ -7,7 +7,6 @@ checks are evaluated. This also happens after a failure, so that the report can 
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Callable, Coroutine
 from dataclasses import replace
 from functools import partial
@@ -57,7 +56,7 @@ _CRASHES_SHOWN_MAX = 3
 
 
 class SimulatedRun:
-    """One seed of one test. Once it has run, `headline` has the seed and the faults, and `summary` adds events."""
+    """One seed of one test. Once it has run, `headline` has the seed and the faults, and `events` the cluster's."""
 
     def __init__(self, test: Test, document: Document, seed: int, faults: FaultChoice | None = None) -> None:
         self._test = test
@@ -65,7 +64,9 @@ class SimulatedRun:
         self._work = WorkTracker(self._histories.options)
         self._winding_down = asyncio.Lock()
         self.faults = None if faults is None else FaultPlayer(faults, seed, self._histories.options, self._work)
-        self.headline = self.summary = ""
+        self.headline = self.events = ""
+        self.verdict_error: AssertionError | None = None
+        """The error of a test whose only failure is the run's verdict. Its message begins with the summary."""
         self._document = document
         self._seed = seed
         self._tasks = BackgroundTasks()
@@ -99,6 +100,11 @@ class SimulatedRun:
             if self._supervisor is not None:
                 self._supervisor.namespaces.switch()
         return self._failure()
+
+    @property
+    def summary(self) -> str:
+        """The seed, the faults and the cluster's events."""
+        return "\n".join(filter(None, (self.headline, self.events)))
 
     @property
     def player(self) -> FaultPlayer:
@@ -262,16 +268,15 @@ class SimulatedRun:
             self._error = error
         elif error is not None and error is not self._error:
             self._error.add_note(f"The run was then aborted: {error!r}")
-        if not self.summary:
+        if not self.headline:
             if supervisor := self._supervisor:
                 self._crashes = [*self._tasks.crashes(supervisor.handled_crashes), *supervisor.unhandled_crashes]
             heading = f"seed {self._seed} (replay it with FENCEPOST_SEED={self._seed}); times are virtual"
             self.headline = "\n".join([heading, *self._timeline.fault_lines(self._began_us)])
-            self.summary = "\n".join([heading, *self._timeline.lines(self._began_us)])
+            self.events = "\n".join(self._timeline.event_lines(self._began_us))
 
     def _timeout(self, error: SimTimeExhausted) -> TimeoutError:
-        machines = re.split(r"^(?=\S)", str(error), flags=re.MULTILINE)
-        waits = next((tasks.rstrip() for tasks in machines if tasks.startswith(f"{APPLICATION} ")), error)
+        waits = error.waits.get(APPLICATION, error)
         cause = f"the test did not end in {self._document['duration']} of virtual time"
         return TimeoutError(f"seed {self._seed}: {cause}. It waits here:\n{waits}")
 
@@ -282,7 +287,8 @@ class SimulatedRun:
             assert result is not None
             fields = result.to_json()
             note_extents(fields)
-            return verdict_error(fields, f"{self.summary}\n\n{terminal_text(result)}")
+            self.verdict_error = verdict_error(fields, f"{self.summary}\n\n{terminal_text(result)}")
+            return self.verdict_error
         error.add_note(self.summary)
         for what, crash in self._crashes[:_CRASHES_SHOWN_MAX]:
             details = "" if crash is error else "".join(["\n", *format_exception(crash)]).rstrip()

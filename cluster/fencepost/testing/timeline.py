@@ -76,6 +76,10 @@ class NotableEvents:
 
     def lines(self, since_us: int) -> list[str]:
         """Return the faults, then the latest events, with times relative to `since_us`."""
+        return [*self.fault_lines(since_us), *self.event_lines(since_us)]
+
+    def event_lines(self, since_us: int) -> list[str]:
+        """Return the latest events, with times relative to `since_us`."""
         internal = Counter(entry.text for entry in self._internal_elections if entry.time_us >= since_us)
         shown = []
         for text, same in groupby(
@@ -86,7 +90,6 @@ class NotableEvents:
         omitted = [count(len(shown) - _EVENTS_SHOWN_MAX, "earlier event")] if len(shown) > _EVENTS_SHOWN_MAX else []
         omitted += [f"{count(number, 'leader election')} in {topic}" for topic, number in internal.items()]
         return [
-            *self.fault_lines(since_us),
             *section("Cluster events", shown[-_EVENTS_SHOWN_MAX:], since_us),
             *([f"Not shown: {', '.join(omitted)}"] if omitted else []),
         ]

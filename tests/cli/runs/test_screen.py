@@ -13,6 +13,8 @@ from pathlib import Path
 import pytest
 from tests.cli.in_process import run_in_process
 
+from fencepost.analysis.report.layout import CommandLine
+from fencepost.analysis.verdicts import FAIL
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
 from fencepost.cli.runs.screen import ProgressLine, shown
 
@@ -61,11 +63,18 @@ def test_lines_are_coloured_and_wrapped_only_in_a_terminal(tmp_path: Path) -> No
     assert all(len(line) <= 60 or " " not in line.strip() for line in plain.splitlines())
 
 
+def test_color_depends_on_the_verdict_and_not_on_the_words(monkeypatch) -> None:
+    monkeypatch.delenv("NO_COLOR", raising=False)
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    assert shown("PASS: a note", "", "  ✖ durable") == "PASS: a note\n\n\033[31m  ✖ durable\033[0m"
+    assert shown("FAIL: check durable failed.", verdict=FAIL).startswith("\033[31m")
+
+
 def test_a_long_replay_command_fits_the_terminal_and_can_be_pasted(monkeypatch) -> None:
     words = ["fencepost", "run", "Ann's  outage.yaml", *["--set", "steps/back/after=crash + 2s"] * 4]
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
-    text = shown(f"  replay: {shlex.join(words)}")
+    text = shown(CommandLine("replay", shlex.join(words)))
     assert max(map(len, text.splitlines())) <= 80
     pasted = subprocess.check_output(text.replace("replay:", r"printf '%s\n'"), shell=True, text=True)
     assert pasted.splitlines() == words

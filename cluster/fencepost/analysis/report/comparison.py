@@ -23,6 +23,7 @@ _UNLISTED = "not violated"
 
 _ALWAYS_SHOWN = ("acked", "failed", "unknown", "duplicates", "leaderless")
 _ABOUT_RECORDS = {"lost": ("unseen", "vanished", "lost-write", "moved"), "duplicates": ("duplicate", "moved")}
+_COUNT_OF_INVARIANT = {"no-lost-acks": "lost", "no-duplicates": "duplicates"}
 
 
 class Difference(Struct, frozen=True):
@@ -98,8 +99,8 @@ def _reason(check_id: str, results: Sequence[RunResult]) -> str:
         return "the scenario accepts any verdict"
     if unknown := [check.detail for check in checks if check.outcome == "unknown" and not check.unseen]:
         return unknown[0]
-    if any(check.statement in ("no-lost-acks", "no-duplicates") for check in checks):
-        return _permission(results, _ABOUT_RECORDS["lost" if "lost" in checks[0].statement else "duplicates"])
+    if counted := _COUNT_OF_INVARIANT.get(checks[0].statement):
+        return _permission(results, _ABOUT_RECORDS[counted])
     return ""
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Account
@@ -27,15 +28,27 @@ _FIGURES_OF_HARM: Mapping[str, tuple[str, ...]] = {
 }
 
 
+class _Cause(NamedTuple):
+    """The cause of a failed check, or else that of the run's worst harm."""
+
+    text: str = ""
+    is_of_other_harm: bool = False
+
+    @property
+    def sentences(self) -> str:
+        return f"The run's worst harm may be related. {self.text}" if self.is_of_other_harm else self.text
+
+
 def failures_of(result: RunResult, subject: str = "") -> list[Failure]:
     """Return each check that was not as expected, the undecided ones last. A cause is stated once."""
     unexpected = [check for check in result.checks if not check.is_as_expected]
     unexpected.sort(key=lambda check: check.outcome == "unknown")
     failures: list[Failure] = []
+    stated: set[_Cause] = set()
     for check in unexpected:
-        cause = _cause(check, result) if check.outcome == "violated" else ""
-        is_repeated = bool(cause) and any(earlier.cause and cause.endswith(earlier.cause) for earlier in failures)
-        failures.append(Failure(subject, _finding(check), "" if is_repeated else cause, check.id))
+        cause = _cause(check, result) if check.outcome == "violated" else _Cause()
+        failures.append(Failure(subject, _finding(check), "" if cause in stated else cause.sentences, check.id))
+        stated |= {cause, cause._replace(is_of_other_harm=True)}
     return failures
 
 
@@ -69,16 +82,15 @@ def _finding(check: CheckResult) -> str:
     return f"Check {name} failed: {found}{total}." if found else f"Check {name} failed."
 
 
-def _cause(check: CheckResult, result: RunResult) -> str:
-    """If no account is about the check, that of the worst harm is given, and is called that."""
+def _cause(check: CheckResult, result: RunResult) -> _Cause:
     harmed = [(account.harm, account) for account in result.accounts if account.harm]
     for harm, account in harmed:
         if _is_about(check, harm):
-            return _cause_of_harm(harm, account, result)
+            return _Cause(_cause_of_harm(harm, account, result))
     for harm, account in harmed[:1]:
         if cause := _cause_of_harm(harm, account, result):
-            return f"The run's worst harm may be related. {cause}"
-    return " ".join(f"{obstacle}." for obstacle in result.obstacles[:1])
+            return _Cause(cause, is_of_other_harm=True)
+    return _Cause(f"{result.obstacles[0]}." if result.obstacles else "")
 
 
 def _is_about(check: CheckResult, harm: Harm) -> bool:

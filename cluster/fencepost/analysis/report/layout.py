@@ -9,7 +9,22 @@ from fencepost.base.columns import columns_of, filled
 
 WIDTH = 80
 
+_LABEL_WIDTH = len("  replay:")
 _BEFORE_UNIT = re.compile(r"(?<=\d) (?=(m?s|times)\b)")
+
+
+class CommandLine(str):
+    """A command with its label. It stays on one line for scripts, and a terminal breaks it between arguments."""
+
+    __slots__ = ("command", "label")
+    label: str
+    command: str
+
+    def __new__(cls, name: str, command: str) -> CommandLine:
+        label = f"  {name}:".ljust(_LABEL_WIDTH)
+        line = super().__new__(cls, f"{label} {command}")
+        line.label, line.command = label, command
+        return line
 
 
 def wrapped(text: str, indent: int = 2, hanging: int = 4, width: int = WIDTH) -> list[str]:

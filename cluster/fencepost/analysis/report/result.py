@@ -117,6 +117,8 @@ class CheckResult:
     """The first group whose state or generation its condition reads."""
     observed: str = ""
     """The values that violated a condition over time, such as `lag(r1) was 71`."""
+    observed_value: str = ""
+    """If a violated condition has one term, what that was, such as `71`."""
     term_values: tuple[tuple[Figure, float], ...] = ()
     """The value of each term that no figure of the run measures, such as `highest lag(r1)`."""
     limited_waits: tuple[tuple[Figure, Figure], ...] = ()
@@ -326,6 +328,8 @@ class RunResult:
     dropped_copies: tuple[DroppedCopies, ...] = ()
     obstacles: tuple[str, ...] = ()
     """Failures that blocked clients or brokers, such as a failed login or a full disk."""
+    obstacle_subjects: tuple[tuple[str, str], ...] = ()
+    """What failed, with its sentence in `obstacles`. A stored result lacks them."""
     outages: tuple[Outage, ...] = ()
     """Those of clients first, and the longest first."""
     clients: tuple[ClientService, ...] = ()

@@ -19,7 +19,7 @@ from fencepost.analysis.report.account_text import account_lines
 from fencepost.analysis.report.fault_duration import is_among
 from fencepost.analysis.report.figures.definitions import DEFINITIONS
 from fencepost.analysis.report.lanes import lane_lines
-from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
+from fencepost.analysis.report.layout import WIDTH, CommandLine, shortened, wrapped
 from fencepost.analysis.report.leading_check import failure_sentence, leading_check
 from fencepost.analysis.report.narration import timed_lines
 from fencepost.analysis.report.result import Anomaly, CheckResult, ProvenFact, RunResult
@@ -30,10 +30,6 @@ from fencepost.analysis.wording import count, listed
 
 AS_WRITTEN = "as written"
 """The name of the run without a variant."""
-
-REPLAY_PREFIX = "  replay: "
-WHY_PREFIX = "  why:    "
-TRACE_PREFIX = "  trace:  "
 
 _OWN_TOPICS_ONLY = " for the scenario's own topics, not for your services"
 _LINES_MAX = 28
@@ -54,7 +50,12 @@ class CheckText(NamedTuple):
 
 
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
-    """Return the report of one run, without a final newline and without `closing_line`.
+    """Return the report of one run, without a final newline and without `closing_line`."""
+    return "\n".join(terminal_lines(result, verbose=verbose))
+
+
+def terminal_lines(result: RunResult, *, verbose: bool = False) -> list[str]:
+    """Return the lines of `terminal_text`.
 
     A long result leaves to `--verbose` the lanes that are quiet or repeat others, the minor parts of the wait, and the
     failures that the account tells.
@@ -62,7 +63,7 @@ def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     lines = _lines(result, verbose=verbose)
     if len(lines) > _LINES_MAX and result.replay and not verbose:
         lines = _lines(result, is_brief=True)
-    return "\n".join(lines)
+    return lines
 
 
 def _has_verbose(result: RunResult) -> bool:
@@ -106,7 +107,8 @@ def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator
         untold = {records.client for records in result.given_up if not _is_told(records, accounts)}
         result = replace(result, given_up=tuple(records for records in result.given_up if records.client in untold))
         rejections = _named_rejections(accounts, "\n".join(printed))
-        result = replace(result, obstacles=tuple(one for one in result.obstacles if not one.startswith(rejections)))
+        told = {sentence for subject, sentence in result.obstacle_subjects if subject in rejections}
+        result = replace(result, obstacles=tuple(one for one in result.obstacles if one not in told))
     for sentence in (*record_sentences(result, verbose=verbose, is_brief=is_brief), *result.obstacles):
         yield from wrapped(sentence)
 
@@ -153,11 +155,11 @@ def _note_lines(result: RunResult) -> Iterator[str]:
     for note in result.remarks_beside_checks:
         yield from wrapped(f"○ {note}")
     if command := trace_command(result):
-        yield TRACE_PREFIX + command
+        yield CommandLine("trace", command)
     if command := why_command(result):
-        yield WHY_PREFIX + command
+        yield CommandLine("why", command)
     if result.replay:
-        yield REPLAY_PREFIX + result.replay  # on one line, for scripts
+        yield CommandLine("replay", result.replay)
 
 
 def trace_command(result: RunResult) -> str:
@@ -275,10 +277,15 @@ def fails_on_purpose(result: RunResult) -> bool:
     return any(check.is_failure and check.expected == "violated" for check in result.checks)
 
 
-def verdict_label(result: RunResult) -> str:
-    """Return a run's verdict for a table. A pass says so if it lost records, or had another fault than stated."""
-    if result.verdict != PASS.run:
-        return BY_NAME[result.verdict].label
+def verdict_label(result: RunResult, *, as_word: bool = False) -> str:
+    """Return a run's verdict for a table. A pass says so if it lost records, or had another fault than stated.
+
+    `as_word` names the verdict as a closing line does, such as `PASS` for `passed`.
+    """
+    verdict = BY_NAME[result.verdict]
+    name = verdict.word if as_word else verdict.label
+    if verdict is not PASS:
+        return name
     if fails_on_purpose(result):
         return "failed as expected"
     durations = [duration for duration in result.fault_durations if not duration.is_tried]
@@ -287,7 +294,7 @@ def verdict_label(result: RunResult) -> str:
         "fault cut short" if duration.is_cut_short else "fault prolonged" for duration in durations
     )
     changed = [change.partition("=")[0] for change in result.changes]
-    label = "not tried" if any(is_among(duration.path, changed) for duration in durations) else PASS.label
+    label = "not tried" if any(is_among(duration.path, changed) for duration in durations) else name
     return f"{label} ({', '.join(remarks)})" if remarks else label
 
 

@@ -61,10 +61,6 @@ def _without_split_vote(rows: list[SequenceRow]) -> list[SequenceRow]:
     return [SequenceRow(rows[0].at_s, f"split vote in term {max(candidates.values())}: {votes}")]
 
 
-def _predicate(row: SequenceRow) -> str:
-    return row.text.removeprefix(f"{row.lanes[0]} ")
-
-
 def _by_instant(rows: Iterable[SequenceRow]) -> Iterator[SequenceRow]:
     changes: list[SequenceRow] = []
     for row in rows:
@@ -87,10 +83,12 @@ def _one_change(changes: list[SequenceRow]) -> SequenceRow:
         case [RaftRoleChanged(role="follower"), RaftVoted()]:  # the vote names the new term too
             return changes[1]
         case [RaftVoted(), RaftRoleChanged(role="candidate", term=term)]:
-            return replace(changes[1], text=f"{changes[0].text} as candidate in term {term}")
+            role = f" as candidate in term {term}"
+            return replace(changes[1], text=changes[0].text + role, label=changes[0].label + role)
     first, *others = changes
     tone = "bad" if any(row.tone == "bad" for row in changes) else first.tone
-    return replace(first, text=", ".join([first.text, *map(_predicate, others)]), tone=tone)
+    further = "".join(f", {row.label}" for row in others)
+    return replace(first, text=first.text + further, label=first.label + further, tone=tone)
 
 
 def _by_broadcast(rows: Iterable[SequenceRow], controllers: Collection[str]) -> Iterator[SequenceRow]:
@@ -120,7 +118,7 @@ def _is_response(row: SequenceRow) -> bool:
 def _likeness(row: SequenceRow) -> Hashable:
     """Responses share one arrowhead, so their outcomes must be the same. Each request has its own."""
     if row.message is None:
-        return _predicate(row)
+        return row.label
     if row.message.is_response:
         return row.message.target, row.text
     return row.message.source, row.label
@@ -130,11 +128,11 @@ def _one_row(group: list[SequenceRow]) -> SequenceRow:
     first, *others = group
     text, label = first.text, first.label
     if others and first.message is None:
-        text = f"each of {listed(sorted(row.lanes[0] for row in group))} {_predicate(first)}"
+        text = f"each of {listed(sorted(row.lanes[0] for row in group))} {first.label}"
     elif others and first.message is not None and not first.message.is_response:
         targets: dict[str, list[str]] = {}
         for row in group:
-            if row.message and (outcome := outcome_text(row.message).strip(" ()")):
+            if row.message and (outcome := outcome_text(row.message)):
                 targets.setdefault(outcome, []).append(row.message.target)
         outcomes = "".join(f" (to {listed(sorted(names))}: {outcome})" for outcome, names in targets.items())
         text = label = first.label + outcomes

@@ -36,7 +36,7 @@ class SequenceRow:
     joined: tuple[SequenceRow, ...] = ()
     """The rows of other nodes that are drawn in this one, such as the rest of a broadcast."""
     label: str = ""
-    """A message's text without its outcome."""
+    """A message's text without its outcome, or an event's without its subject."""
 
 
 def rows_of(conversation: Conversation, episode: Episode, query: Query) -> Iterator[SequenceRow]:
@@ -82,20 +82,21 @@ def _message_row(conversation: Conversation, message: CapturedMessage, partition
     else:
         text = f"{message.api} → {content}" if content else f"{message.api} response"
     label = shown(text.rstrip())
-    text = label + shown(outcome_text(message))
+    outcome = outcome_text(message)
+    text = label + shown(f" ({outcome})") if outcome else label
     tone = "" if message.outcome == DELIVERED else "bad"
     lanes = message.source, message.target
     return SequenceRow(conversation.seconds(message.time_us), text, lanes, tone, message, label=label)
 
 
 def outcome_text(message: CapturedMessage) -> str:
-    """Return the end of a row's text, which is empty unless the message was stopped or delayed."""
+    """Return what stopped or delayed a message, or an empty string."""
     if message.outcome == UNDELIVERED:
-        return " (held or dropped)"
+        return "held or dropped"
     if message.outcome != DELIVERED:
-        return f" ({message.outcome} by {message.fault})" if message.fault else f" ({message.outcome})"
+        return f"{message.outcome} by {message.fault}" if message.fault else message.outcome
     if message.fault and message.sent_us is not None:
-        return f" (took {(message.time_us - message.sent_us) / 1000:,.0f} ms: {message.fault})"
+        return f"took {(message.time_us - message.sent_us) / 1000:,.0f} ms: {message.fault}"
     return ""
 
 
@@ -106,5 +107,5 @@ def _event_row(conversation: Conversation, traced: Traced, partition: str) -> Se
         return None
     subject = description.subject or traced.node
     lanes = () if isinstance(event, StepFired | StepEnded | LoadStopped | CaptureInterrupted) else (subject,)
-    text = shown(f"{subject} {description}")
-    return SequenceRow(conversation.seconds(traced.time_us), text, lanes, description.tone, event=traced)
+    text, label = shown(f"{subject} {description}"), shown(str(description))
+    return SequenceRow(conversation.seconds(traced.time_us), text, lanes, description.tone, event=traced, label=label)

@@ -22,6 +22,7 @@ from fencepost.cli.summary_file import SummaryCommand, SummaryOption, prepare_su
 from fencepost.lab.quantities import SEEDS_MAX
 
 if TYPE_CHECKING:
+    from fencepost.analysis.verdicts import VerdictWords
     from fencepost.scenario.tune.running import Progress
 
 
@@ -130,11 +131,13 @@ class _Output:
         if self._as_json:
             print(json.dumps(result.to_json()), flush=True)
         else:
-            _print([*([] if self._has_headline else headline_lines(result)), "", *detail_lines(result)], sys.stdout)
+            *details, closing_line = detail_lines(result)
+            _print([*([] if self._has_headline else headline_lines(result)), "", *details], sys.stdout)
+            _print([closing_line], sys.stdout, result.verdict)
 
 
-def _print(lines: list[str], stream: TextIO) -> None:
+def _print(lines: list[str], stream: TextIO, verdict: VerdictWords | None = None) -> None:
     from fencepost.cli.runs.screen import shown
 
     clear_progress()
-    print(shown("\n".join(lines)), file=stream, flush=True)
+    print(shown(*lines, verdict=verdict), file=stream, flush=True)

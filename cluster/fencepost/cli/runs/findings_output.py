@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.report import RunResult
-from fencepost.analysis.report.layout import wrapped
-from fencepost.analysis.report.terminal import REPLAY_PREFIX, closing_line, counts_line, heading, summary
+from fencepost.analysis.report.layout import CommandLine, wrapped
+from fencepost.analysis.report.terminal import closing_line, counts_line, heading, summary
 from fencepost.analysis.wording import count
 from fencepost.cli.runs.launcher import Launched
 from fencepost.cli.runs.saved_runs import SavedRuns
@@ -66,10 +66,10 @@ class FindingsOutput(ResultsOutput):
         verdict = wrapped(closing_line([result]))
         if is_new_problem or not sys.stdout.isatty():
             outcome = wrapped(summary(result), 2, 2) if is_new_problem else []
-            lines = [heading(result), *outcome, *wrapped(counts_line(result)), REPLAY_PREFIX + result.replay, *verdict]
-            print(shown("\n".join(lines)), flush=True)
+            replay = CommandLine("replay", result.replay)
+            print(shown(heading(result), *outcome, *wrapped(counts_line(result)), replay, *verdict), flush=True)
         elif unexpected:
-            print(shown("\n".join([heading(result), *verdict])), flush=True)
+            print(shown(heading(result), *verdict), flush=True)
 
     def finish(self, answer: Answer, outcomes: OutcomeSet, saved: SavedRuns | None) -> None:
         if not self._is_brief or answer.error_code:
@@ -91,7 +91,7 @@ class FindingsOutput(ResultsOutput):
         if is_printed:
             print(f"\n{shown(described.text(lists_assumptions=self.verbose))}", flush=True)
             if assumed := decisive_assumptions(self.study.plans[0], self.results):
-                print(shown("\n".join(wrapped(assumed, 0, 2))), flush=True)
+                print(shown(*wrapped(assumed, 0, 2)), flush=True)
             if plan is not None:
                 print(f"The plan for kafka-reassign-partitions {place}", flush=True)
 

@@ -10,7 +10,7 @@ import typer
 
 from fencepost.cli.show import print_error, say
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.text_files import read_text
+from fencepost.lab.text_files import UnreadableFile, read_text
 
 SetOption = Annotated[
     list[str] | None, typer.Option("--set", metavar="PATH=VALUE", help="Override a value: clients/p1/acks=1.")
@@ -30,9 +30,8 @@ def load(file: Path, *, is_saved: bool = False, notify: Callable[[str], None] = 
     path = scenario_file(file)
     try:
         text = read_text(path)
-    except LabError as error:  # reported after the file name, like every other problem
-        cause = error.cause.removeprefix(str(path)).lstrip(", ")
-        raise ScenarioError([f"{cause} {error.remedy}" if path.exists() else cause.removesuffix(".")]) from None
+    except UnreadableFile as error:  # reported after the file name, like every other problem
+        raise ScenarioError([f"{error.problem}. {error.remedy}" if path.exists() else error.problem]) from None
     notices: list[str] = []
     stated = read_document(upgraded(text) if is_saved else text)
     document = located(stated, path.absolute().parent, on_reduction=notices.append)

@@ -13,8 +13,8 @@ import time
 from collections.abc import Callable
 
 from fencepost.analysis.report.lanes import ASCII_MARKS
-from fencepost.analysis.report.terminal import REPLAY_PREFIX, TRACE_PREFIX, WHY_PREFIX
-from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS
+from fencepost.analysis.report.layout import CommandLine
+from fencepost.analysis.verdicts import FAIL, INCONCLUSIVE, PASS, VerdictWords
 from fencepost.base.own_clients import is_probe
 from fencepost.base.plain_text import without_controls
 from fencepost.base.trace.events import OvertimeBegan, PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
@@ -23,39 +23,45 @@ from fencepost.cli.runs.progress_bar import clear_progress, show_status
 from fencepost.cli.show import fitted, needs_ascii
 
 _REDRAW_INTERVAL_S = 0.2
-_COMMAND_PREFIXES = (REPLAY_PREFIX, TRACE_PREFIX, WHY_PREFIX)
 _SHELL_WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|\S)+""")
-_COLOURS = {"✔": "32", "✖": "31", "?": "33", PASS.word: "32", FAIL.word: "31", INCONCLUSIVE.word: "33"}
+_COLORS = {PASS: "32", FAIL: "31", INCONCLUSIVE: "33"}
+_VERDICTS_BY_MARK = {"✔": PASS, "✖": FAIL, "?": INCONCLUSIVE}
 _ASCII = ASCII_MARKS | dict(zip("✔✖○→…–≠", "+xo>~-#", strict=True))
 """Each replacement is one character, so that columns stay aligned."""
 
 
-def shown(text: str) -> str:
-    """Color and wrap a result for the terminal. Redirected output changes only if its encoding lacks the marks."""
-    text = without_controls(text)
+def shown(*texts: str, verdict: VerdictWords | None = None) -> str:
+    """Color and wrap a result for the terminal. Redirected output changes only if its encoding lacks the marks.
+
+    Each text begins a new line. They have the color of `verdict`, or else each line has that of its leading mark.
+    """
     if sys.stdout.isatty():
-        text = "\n".join(map(_shown_line, text.splitlines()))
-    return _encodable(text)
+        return _encodable("\n".join(_on_terminal(text, verdict) for text in texts))
+    return _encodable(without_controls("\n".join(texts)))
 
 
 def _encodable(text: str) -> str:
     return "".join(_ASCII.get(mark, mark) for mark in text) if needs_ascii() else text
 
 
-def _shown_line(line: str) -> str:
-    colour = _COLOURS.get(line.strip()[:1]) or _COLOURS.get(line.partition(": ")[0])
-    text = _continued(line) if line.startswith(_COMMAND_PREFIXES) else fitted(line)
-    return text if colour is None or os.environ.get("NO_COLOR") else f"\033[{colour}m{text}\033[0m"
+def _on_terminal(text: str, verdict: VerdictWords | None) -> str:
+    if isinstance(text, CommandLine):
+        return without_controls(_continued(text))
+    return "\n".join(_colored(fitted(line), verdict) for line in without_controls(text).splitlines())
 
 
-def _continued(line: str) -> str:
+def _colored(line: str, verdict: VerdictWords | None) -> str:
+    verdict = verdict or _VERDICTS_BY_MARK.get(line.lstrip()[:1])
+    return line if verdict is None or os.environ.get("NO_COLOR") else f"\033[{_COLORS[verdict]}m{line}\033[0m"
+
+
+def _continued(line: CommandLine) -> str:
     """Break a command between arguments, with backslashes, so that it can still be pasted into a shell."""
     width = shutil.get_terminal_size().columns
     if len(line) <= width:
         return line
-    prefix = next(filter(line.startswith, _COMMAND_PREFIXES))
-    lines = [prefix[:-1]]
-    for word in _SHELL_WORD.findall(line.removeprefix(prefix)):
+    lines = [line.label]
+    for word in _SHELL_WORD.findall(line.command):
         if len(f"{lines[-1]} {word} \\") > width:
             lines.append("   ")
         lines[-1] += f" {word}"

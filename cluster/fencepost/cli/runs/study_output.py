@@ -8,10 +8,10 @@ from dataclasses import dataclass, field, replace
 
 import typer
 
-from fencepost.analysis.report import RunResult, terminal_text
+from fencepost.analysis.report import RunResult
 from fencepost.analysis.report.csv_rows import write_csv
 from fencepost.analysis.report.layout import WIDTH, shortened, wrapped
-from fencepost.analysis.report.terminal import heading, reason_of_run, verdict_label
+from fencepost.analysis.report.terminal import heading, reason_of_run, terminal_lines, verdict_label
 from fencepost.analysis.verdicts import PASS
 from fencepost.analysis.wording import count
 from fencepost.cli.runs.incident_table import incident_sentences, incident_table
@@ -54,7 +54,7 @@ class StudyOutput:
     def finish(self, answer: Answer, outcomes: OutcomeSet, saved: SavedRuns | None) -> None:
         """Print what the runs show together. After an interrupt or an error, some are missing."""
         if not self.as_json:
-            print(shown("\n".join(answer_lines(answer, verbose=self.verbose))), flush=True)
+            print(shown(*answer_lines(answer, verbose=self.verbose)), flush=True)
 
     def amended(self, answer: Answer) -> Answer:
         """Return the answer for the closing line and the summary, with what only whole results show."""
@@ -63,7 +63,7 @@ class StudyOutput:
     def close(self, answer: Answer) -> None:
         """Print the closing line."""
         if not self.as_json:
-            print(shown(answer.findings.closing_line), flush=True)
+            print(_closing_line(answer), flush=True)
 
 
 @dataclass(kw_only=True)
@@ -85,7 +85,7 @@ class RowsOutput(StudyOutput):
 
     def close(self, answer: Answer) -> None:
         if self._is_incomplete:
-            typer.echo(shown(answer.findings.closing_line), err=True)
+            typer.echo(_closing_line(answer), err=True)
 
 
 @dataclass(kw_only=True)
@@ -152,7 +152,7 @@ class ResultsOutput(StudyOutput):
         if self.as_json:
             print(json.dumps(result.to_json()), flush=True)
         elif not self._is_only_in_table(result):
-            print(shown(self._text(result)), end="\n" if self.study.is_single_run else "\n\n", flush=True)
+            print(shown(*self._lines(result)), end="\n" if self.study.is_single_run else "\n\n", flush=True)
 
     def finish(self, answer: Answer, outcomes: OutcomeSet, saved: SavedRuns | None) -> None:
         is_single = self.study.is_single_run
@@ -168,7 +168,7 @@ class ResultsOutput(StudyOutput):
         rest = replace(answer, causes=crashes, warnings=answer.warnings if has_unprinted else ())
         table = "" if self.verbose or crashes else incident_table(answer, self.results)
         lines = [table, *(line for text in rest.warnings for line in wrapped(f"○ {text}", 0, 2))] if table else []
-        print(shown("\n".join(lines or answer_lines(rest, verbose=self.verbose))), flush=True)
+        print(shown(*(lines or answer_lines(rest, verbose=self.verbose))), flush=True)
 
     def amended(self, answer: Answer) -> Answer:
         findings = replace(answer.findings, notes=[*incident_sentences(self.results), *answer.findings.notes])
@@ -182,15 +182,18 @@ class ResultsOutput(StudyOutput):
         is_plain_pass = verdict_label(result) == PASS.label and not shows_incident
         return is_plain_pass and not (self.study.is_single_run or self.verbose)
 
-    def _text(self, result: RunResult) -> str:
+    def _lines(self, result: RunResult) -> list[str]:
         """An incident begins with its symptom. Only the line that names the run comes before it."""
-        text = terminal_text(result, verbose=self.verbose)
+        lines = terminal_lines(result, verbose=self.verbose)
         if result.incident is None or result.incident.is_fixed:
-            return text
-        lines = text.split("\n")
+            return lines
         heading_end = len(list(wrapped(heading(result), 0)))
         symptom = wrapped(f"Symptom: {result.incident.symptom}", 2, 2)
-        return "\n".join([*lines[:heading_end], *symptom, "", *lines[heading_end:]])
+        return [*lines[:heading_end], *symptom, "", *lines[heading_end:]]
+
+
+def _closing_line(answer: Answer) -> str:
+    return shown(answer.findings.closing_line, verdict=answer.findings.verdict)
 
 
 def print_json(outcome: Outcome, launched: Launched | None) -> None:

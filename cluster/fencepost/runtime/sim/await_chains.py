@@ -14,12 +14,20 @@ CHAIN_LENGTH_MAX = 40
 
 def describe_tasks(tasks: Iterable[asyncio.Task[Any]]) -> str:
     """Return a line for each task, grouped by machine."""
-    by_machine: dict[str, list[str]] = {}
+    return "\n".join(tasks_by_machine(tasks).values())
+
+
+def tasks_by_machine(tasks: Iterable[asyncio.Task[Any]]) -> dict[str, str]:
+    """Return the part of `describe_tasks` for each machine, by its name."""
+    by_process: dict[tuple[str, str], list[str]] = {}
     for task in tasks:
         process = origin_of(task).process
-        machine = f"{process.name} ({process.state.value})" if process is not None else "(no machine)"
-        by_machine.setdefault(machine, []).append(f"  {label_of(task)}: {describe_chain(task.get_coro())}")
-    return "\n".join(line for machine in sorted(by_machine) for line in [f"{machine}:", *by_machine[machine]])
+        machine = (process.name, f" ({process.state.value})") if process is not None else ("(no machine)", "")
+        by_process.setdefault(machine, []).append(f"  {label_of(task)}: {describe_chain(task.get_coro())}")
+    lines: dict[str, list[str]] = {}
+    for (name, state), chains in sorted(by_process.items()):
+        lines.setdefault(name, []).extend([f"{name}{state}:", *chains])
+    return {name: "\n".join(own) for name, own in lines.items()}
 
 
 def describe_chain(awaited: Any) -> str:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 
 class SimulationError(Exception):
     """The simulation cannot continue, and the run has no result."""
@@ -20,7 +22,11 @@ class SimHang(SimulationError):
 
 
 class SimTimeExhausted(SimulationError):
-    """The run used up its budget of virtual time or of steps."""
+    """The run used up its budget of virtual time or of steps. `waits` has the await chains of each machine."""
+
+    def __init__(self, message: str, waits: Mapping[str, str] | None = None) -> None:
+        super().__init__(message)
+        self.waits = waits or {}
 
 
 class SimEscape(SimulationError):

@@ -28,7 +28,7 @@ from math import ceil, inf
 from random import Random
 from typing import Any, NoReturn, TypeVar
 
-from fencepost.runtime.sim.await_chains import describe_tasks
+from fencepost.runtime.sim.await_chains import describe_tasks, tasks_by_machine
 from fencepost.runtime.sim.errors import SimDeadlock, SimEscape, SimLivelock, SimTimeExhausted
 from fencepost.runtime.sim.handles import SimHandle, SimTimer
 from fencepost.runtime.sim.machines import PROCESS, Process
@@ -329,7 +329,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     def _advance(self) -> SimHandle:
         """Move time to the first timer and return it; make all others that are due then ready, in their order."""
         if self.steps > self._steps_limit:
-            raise SimTimeExhausted(self._report(f"the budget of {self._steps_limit} steps is used up"))
+            raise self._exhausted(f"{self._steps_limit} steps")
         self._instants += 1
         heap = self._heap
         if self._instants % INSTANTS_PER_COLLECTION == 0:
@@ -347,7 +347,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         else:
             raise SimDeadlock(self._report("nothing is ready and no timer is set"))
         if when > self._time_limit:
-            raise SimTimeExhausted(self._report(f"the budget of {self._time_limit - START_S:g} virtual s is used up"))
+            raise self._exhausted(f"{self._time_limit - START_S:g} virtual s")
         if self.iteration_s:
             when = max(when, self._busy_until)
         self.now = when
@@ -394,6 +394,10 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         if self.fails_on_escape:
             self.fail(error)
         return error
+
+    def _exhausted(self, budget: str) -> SimTimeExhausted:
+        message = self._report(f"the budget of {budget} is used up")
+        return SimTimeExhausted(message, tasks_by_machine(self.unfinished_tasks()))
 
     def _report(self, what: str) -> str:
         return f"{what} at {self.now - START_S:.6f} virtual s\n{describe_tasks(self.unfinished_tasks())}"

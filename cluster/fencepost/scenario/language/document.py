@@ -69,7 +69,7 @@ def _composed(text: str) -> yaml.Node | None:
         _check_size(text)
         node = yaml.compose(text, Loader=_Yaml12Loader)
     except yaml.YAMLError as error:
-        raise ScenarioError([_not_yaml(error, text)]) from None
+        raise _not_yaml(error, text) from None
     if node is not None:
         _count(node, {})
     return node
@@ -84,9 +84,8 @@ def _check_size(text: str) -> None:
         elif isinstance(event, yaml.CollectionEndEvent):
             depth -= 1
         if depth > NESTING_MAX or number > 2 * NODES_MAX:  # a list and a mapping have two events
-            where = "" if event.start_mark is None else f"line {event.start_mark.line + 1}: "
             many = f"this is nested more than {NESTING_MAX} deep" if depth > NESTING_MAX else _TOO_MUCH
-            raise ScenarioError([f"{where}{many}"])
+            raise ScenarioError([many]) if event.start_mark is None else _error_at(event.start_mark.line, many)
 
 
 def _count(node: yaml.Node, counts: dict[int, int]) -> int:
@@ -95,7 +94,7 @@ def _count(node: yaml.Node, counts: dict[int, int]) -> int:
         return 1
     if id(node) in counts:
         if not counts[id(node)]:
-            raise ScenarioError([f"line {node.start_mark.line + 1}: an alias refers to a value that contains it"])
+            raise _error_at(node.start_mark.line, "an alias refers to a value that contains it")
         return counts[id(node)]
     counts[id(node)] = 0  # marks the node as in progress, to detect cycles
     parts = node.value
@@ -104,7 +103,7 @@ def _count(node: yaml.Node, counts: dict[int, int]) -> int:
         parts = [value for _, value in node.value]
     count = 1 + len(parts) + sum(_count(part, counts) for part in parts)
     if count > NODES_MAX:
-        raise ScenarioError([f"line {node.start_mark.line + 1}: {_TOO_MUCH}"])
+        raise _error_at(node.start_mark.line, _TOO_MUCH)
     counts[id(node)] = count
     return count
 
@@ -112,13 +111,16 @@ def _count(node: yaml.Node, counts: dict[int, int]) -> int:
 def _check_keys(node: yaml.MappingNode) -> None:
     seen = set()
     for key, _ in node.value:
-        where = f"line {key.start_mark.line + 1}"
         if key.tag not in ("tag:yaml.org,2002:str", "tag:yaml.org,2002:merge"):
             shown = key.value if isinstance(key, yaml.ScalarNode) else "of this mapping"
-            raise ScenarioError([f"{where}: the key {shown} must be a string"])
+            raise _error_at(key.start_mark.line, f"the key {shown} must be a string")
         if key.value in seen:
-            raise ScenarioError([f"{where}: the key {key.value!r} appears twice"])
+            raise _error_at(key.start_mark.line, f"the key {key.value!r} appears twice")
         seen.add(key.value)
+
+
+def _error_at(line_index: int, problem: str) -> ScenarioError:
+    return ScenarioError([f"line {line_index + 1}: {problem}"], line=line_index + 1)
 
 
 def _constructed(text: str) -> Any:
@@ -128,7 +130,7 @@ def _constructed(text: str) -> Any:
     try:
         return None if node is None else loader.construct_document(node)
     except yaml.YAMLError as error:
-        raise ScenarioError([_not_yaml(error, text)]) from None
+        raise _not_yaml(error, text) from None
 
 
 def read_document(text: str) -> Document:
@@ -154,21 +156,25 @@ def read_mapping(text: str, otherwise: str, kept: str = "") -> Document:
     return {key: value for key, value in document.items() if value is not None or key == kept}
 
 
-def _not_yaml(error: yaml.YAMLError, text: str) -> str:
-    """Describe a syntax error on one line, and point out invisible characters."""
+def _not_yaml(error: yaml.YAMLError, text: str) -> ScenarioError:
+    """Describe a syntax error on one line."""
     mark = getattr(error, "problem_mark", None)
     if mark is None:
-        return f"this is not YAML: {error}"
-    problem_text = (
-        f"this is not YAML: line {mark.line + 1}, column {mark.column + 1}: {getattr(error, 'problem', error)}"
-    )
-    for number, line in enumerate(text.split("\n")[: mark.line + 1], 1):
+        return ScenarioError([f"this is not YAML: {error}"])
+    line = mark.line + 1
+    problem = f"this is not YAML: line {line}, column {mark.column + 1}: {getattr(error, 'problem', error)}"
+    return ScenarioError([problem + _invisible_cause(text.split("\n")[:line])], line=line)
+
+
+def _invisible_cause(lines: Sequence[str]) -> str:
+    """Return a clause about the first tab or hidden character that may have caused a syntax error."""
+    for number, line in enumerate(lines, 1):
         if line[: len(line) - len(line.lstrip())].count("\t"):
-            return f"{problem_text}; line {number} begins with a tab, but YAML requires spaces"
+            return f"; line {number} begins with a tab, but YAML requires spaces"
         hidden = _HIDDEN.search(line)
         if hidden is not None:
-            return f"{problem_text}; line {number} contains an invisible character (U+{ord(hidden[0]):04X}); retype it"
-    return problem_text
+            return f"; line {number} contains an invisible character (U+{ord(hidden[0]):04X}); retype it"
+    return ""
 
 
 def locate(text: str, path: Sequence[str]) -> tuple[int, int | None]:

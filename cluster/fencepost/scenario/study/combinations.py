@@ -187,4 +187,4 @@ def naming_values(assignments: Sequence[str]) -> Iterator[None]:
         yield
     except ScenarioError as error:
         prefix = f"with {' and '.join(assignments)}: " if assignments else ""
-        raise ScenarioError([prefix + problem for problem in error.problems]) from None
+        raise ScenarioError(error.problems, context=prefix) from None

@@ -53,6 +53,7 @@ class Outcome:
     error_code: int = 0
     """The exit code for its error, if it crashed."""
     qualified_label: str = ""
+    qualified_word: str = ""
     remarks: tuple[Remark, ...] = ()
     send_errors: tuple[str, ...] = ()
     """The errors of the sends that failed or had an unknown outcome."""
@@ -89,6 +90,7 @@ class Outcome:
             tuple(_in_own_column(check, combination) for check in measured_checks(result, figures)),
             CheckFindings.of(result),
             qualified_label=verdict_label(result),
+            qualified_word=verdict_label(result, as_word=True),
             remarks=result.remarks,
             send_errors=tuple(errors),
             rejections=() if trace is None or result.verdict == PASS.run else tuple(rejections(trace)),
@@ -118,6 +120,7 @@ class Outcome:
             stored_checks(stored),
             findings._replace(failed=tuple(findings.failed)),
             qualified_label=stored["verdict_label"],
+            qualified_word=stored.get("verdict_word", ""),  # since 0.15.0
             remarks=tuple(remarks_of("unobserved", stored["warnings"])),
             has_unchecked_loss=stored["has_unchecked_loss"],
         )
@@ -131,6 +134,11 @@ class Outcome:
     def label(self) -> str:
         """The verdict for people, such as `passed (loss permitted)`."""
         return CRASHED if self.verdict == CRASHED else self.qualified_label or self.words.label
+
+    @property
+    def word(self) -> str:
+        """The verdict for a row that has only this run, such as `PASS (loss permitted)`."""
+        return self.words.word if self.label == self.words.label else self.qualified_word or self.label
 
     @property
     def unexpected_checks(self) -> list[MeasuredCheck]:

@@ -86,6 +86,7 @@ class OutcomeSet:
             checks=tuple(map(self._compact_check, outcome.checks)),
             findings=share(outcome.findings),
             qualified_label=share(outcome.qualified_label),
+            qualified_word=share(outcome.qualified_word),
             remarks=share(outcome.remarks),
         )
 

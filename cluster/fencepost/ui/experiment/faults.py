@@ -97,8 +97,10 @@ def step_title(step: Document, plan: Plan | None) -> str:
 
 
 def _in_words(selector: str, plan: Plan | None) -> str:
-    for pattern, words in _ROLES.items():
-        selector = re.sub(pattern, words, selector)
+    roles = _ROLES
     if plan is not None and sum(topic.partitions for topic in plan.cluster.topics) == 1:
-        return selector.replace(f" of {plan.cluster.topics[0].name}-0", "")
+        only = re.escape(f"({plan.cluster.topics[0].name}-0)")  # it needs no name
+        roles = {rf"one\(followers{only}\)": "one follower", rf"\b(leader|followers){only}": r"the \1"} | _ROLES
+    for pattern, words in roles.items():
+        selector = re.sub(pattern, words, selector)
     return selector

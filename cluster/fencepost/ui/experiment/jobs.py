@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import re
 import time
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -47,8 +46,6 @@ UNASKED_DURATION_US_MAX = 600 * US_PER_SECOND
 
 _REPORTING_SHARE = 0.03
 """The table and the CSV grow with the sweep, so they are sent less often when they take more of the time than this."""
-
-_SYNTAX_ERROR_LINE = re.compile(r"(?:this is not YAML: )?line (\d+)")
 
 
 def describe(arguments: Mapping[str, Any], _emit: Emit) -> dict[str, Any]:
@@ -228,11 +225,6 @@ def _validated(draft: ExperimentDraft, paths: list[str]) -> dict[str, Any]:
         files = {"download": comment + running.as_file.text, "scenario": scenario_file(draft)}
         return {"problems": [], "mistaken": [], "command": command_of(running), **files}
     except ScenarioError as error:
-        problems = [{"text": problem, "line": _line(saved.text, problem)} for problem in error.problems]
-        mistaken = mistaken_paths(draft, error.problems, paths)
+        problems = [{"text": problem, "line": error.line or line_of(saved.text, problem)} for problem in error.problems]
+        mistaken = mistaken_paths(draft, error.causes, paths)
         return {"problems": problems, "mistaken": mistaken, "command": "", "download": saved.text}
-
-
-def _line(text: str, problem: str) -> int | None:
-    located = _SYNTAX_ERROR_LINE.match(problem)
-    return int(located[1]) if located else line_of(text, problem)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterator, Sequence
 
 from fencepost.scenario import ScenarioError, make_all_plans
@@ -15,8 +14,6 @@ RANGE_WITHOUT_CHECK = "A range finds the values at which the checks hold, so it 
 
 _SEEDS = "seeds"
 """The field for the number of seeds, which is no setting of the scenario."""
-
-_COMBINATION = re.compile(r"^with .*?: ")
 
 
 def validate(draft: ExperimentDraft) -> None:
@@ -34,10 +31,10 @@ def mistaken_paths(draft: ExperimentDraft, problems: Sequence[str], paths: Colle
     """Return those of `paths` that a problem names. For any other problem, return the changes that cause it."""
     named = {problem: [path for path in paths if _names(problem, path)] for problem in problems}
     mistaken = [path for own in named.values() for path in own]
-    present = _without_combinations(problems)
-    unplaced = _without_combinations([problem for problem, own in named.items() if not own]) - {RANGE_WITHOUT_CHECK}
+    present = set(problems)
+    unplaced = {problem for problem, own in named.items() if not own} - {RANGE_WITHOUT_CHECK}
     for changed_paths, undone in _with_one_change_undone(draft) if unplaced else ():
-        remaining = _without_combinations(_problems(undone)) - {RANGE_WITHOUT_CHECK}
+        remaining = set(_problems(undone)) - {RANGE_WITHOUT_CHECK}
         # A new problem may merely hide the others.
         if remaining <= present and unplaced - remaining:
             mistaken += changed_paths
@@ -45,19 +42,15 @@ def mistaken_paths(draft: ExperimentDraft, problems: Sequence[str], paths: Colle
 
 
 def _names(problem: str, path: str) -> bool:
-    """A problem begins with its place, which may follow a variant or a combination."""
+    """A problem begins with its place, which may follow a variant."""
     return f": {path}: " in f": {problem}".replace(": config/", "/config/")
-
-
-def _without_combinations(problems: Sequence[str]) -> set[str]:
-    return {_COMBINATION.sub("", problem) for problem in problems}
 
 
 def _problems(draft: ExperimentDraft) -> Sequence[str]:
     try:
         validate(draft)
     except ScenarioError as error:
-        return error.problems
+        return error.causes
     return ()
 
 

@@ -31,7 +31,7 @@ export const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1)
 export const naturalOrder = new Intl.Collator("en", { numeric: true }).compare;
 
 /** "b1, b2 and b3". @param {string[]} names */
-export function listed(names, most = 4) {
-  if (names.length > most) return `${names.slice(0, most - 1).join(", ")} and ${names.length - most + 1} more`;
-  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+export function listed(names, most = 4, conjunction = "and") {
+  const items = names.length > most ? [...names.slice(0, most - 1), `${names.length - most + 1} more`] : names;
+  return items.length < 2 ? items.join("") : `${items.slice(0, -1).join(", ")} ${conjunction} ${items.at(-1)}`;
 }

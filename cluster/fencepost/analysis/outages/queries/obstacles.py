@@ -145,5 +145,5 @@ def obstacle_of(traced: Traced) -> str:
 
 
 def rejection_text(client: str, api: str, error: str) -> str:
-    """Return the words with which the obstacle of a rejected request begins."""
+    """Return the text of a rejected request, which is its key among the `obstacles`."""
     return f"{shown(client)} was sent {error} for {api}"

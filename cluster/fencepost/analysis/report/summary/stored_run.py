@@ -30,6 +30,7 @@ def stored_run(result: RunResult) -> dict[str, Any]:
         "target": result.target,
         "verdict": result.verdict,
         "verdict_label": verdict_label(result),
+        "verdict_word": verdict_label(result, as_word=True),
         "has_unchecked_loss": bool(unchecked_loss(result)),
         "changes": result.changes,
         "varied": result.varied,

@@ -343,6 +343,7 @@ class Evaluation:
             groups=tuple(evidence.groups),
             dropped_copies=dropped_copies(observer.trace) if evidence.read_back else (),
             obstacles=tuple(explanation.obstacles.values()),
+            obstacle_subjects=tuple(explanation.obstacles.items()),
             outages=outages,
             downtimes=tuple(explanation.downtimes(outages)),
             elections=explanation.elections(end_us) if self.sees_inside else None,

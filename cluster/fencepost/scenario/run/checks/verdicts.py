@@ -127,9 +127,10 @@ class CheckEvaluator:
         if holds:
             return _result(check, "holds")
         seen = "; ".join(f"{text} was {value}" for text, value in values.items())
-        if all(side.read(scope) == values[side.text] for side in sides):
-            return _result(check, "violated", seen)  # more time changed nothing, so its pace is not the known cause
-        return _result(check, "violated", f"{seen} when the load stopped, and {reader} could not keep up with it")
+        is_unchanged = all(side.read(scope) == values[side.text] for side in sides)  # then its pace is no known cause
+        cause = "" if is_unchanged else f" when the load stopped, and {reader} could not keep up with it"
+        value = f"{values[sides[0].text]}{cause}" if len(values) == 1 else ""
+        return replace(_result(check, "violated", seen + cause), observed_value=value)
 
     def _of_unmet(self, check: PlannedCheck, watch: Watch, finding: str) -> CheckResult:
         """Evaluate a condition that was awaited in vain."""
@@ -141,7 +142,7 @@ class CheckEvaluator:
         if watch.evaluations == 0:
             return _result(check, "unknown", _why_unseen(watch))
         result = _result(check, "violated", _with_values(finding, str(watch.seen)))
-        return replace(result, observed=str(watch.seen)) if watch.first_true_us is None else result
+        return _with_observed(result, watch) if watch.first_true_us is None else result
 
     def _of_eventually(self, check: PlannedCheck, watch: RecoveryWatch, true_us: int) -> CheckResult:
         """Evaluate an `eventually` condition that was true in its time window, first at `true_us`.
@@ -218,7 +219,10 @@ class CheckEvaluator:
                 unproven := _unproven(check, invariant, self.evidence, invariant.subject.count(self.evidence))
             ):
                 return unproven
-        return _result(check, "holds") if holds else _result(check, "violated", current_values(check.expression, scope))
+        if holds:
+            return _result(check, "holds")
+        result = _result(check, "violated", current_values(check.expression, scope))
+        return replace(result, observed_value=current_values(check.expression, scope, of_only_term=True))
 
     def of_waits(
         self, check: PlannedCheck, scope: Scope, totals: Mapping[str, Invariant], watch: Watch | None
@@ -256,7 +260,7 @@ class CheckEvaluator:
         if wrong_us is not None:
             location = ViolationLocation(self._seconds(wrong_us))
             detail = _with_values(f"first at {self._when(wrong_us)}", str(watch.seen))
-            return replace(_result(check, "violated", detail, sightings=(location,)), observed=str(watch.seen))
+            return _with_observed(_result(check, "violated", detail, sightings=(location,)), watch)
         if missing := self.missing_moment(check):
             return _result(check, "unknown", f"{missing} never happened. Correct the step, or raise `duration`")
         start_us, _ = scope_of(check, self.moments)
@@ -388,6 +392,10 @@ def checks_of_steps(missed: Sequence[str], idle: Sequence[str], unfinished: Sequ
 def _of_steps(name: str, statement: str, finding: str, *, needs_correction: bool) -> CheckResult:
     detail = f"{finding}. {_CORRECT_STEP}" if needs_correction else finding
     return CheckResult(name, "finally", statement, "unknown", "holds", detail, missed_steps=finding)
+
+
+def _with_observed(result: CheckResult, watch: Watch) -> CheckResult:
+    return replace(result, observed=str(watch.seen), observed_value=watch.seen.of_only_term)
 
 
 def _with_values(text: str, values: str) -> str:

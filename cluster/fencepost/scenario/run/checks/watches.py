@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from math import inf
 
@@ -74,17 +75,25 @@ class SeenValues:
                 numbers[1] = value
 
     def __str__(self) -> str:
-        parts = []
-        for term, names, numbers in zip(self._terms, self._names, self._numbers, strict=True):
-            seen = list(first_few(list(names), SEEN_MAX))
-            if numbers:
-                lowest, highest = (self._number_text(term, number) for number in numbers)
-                seen.append(lowest if lowest == highest else f"{lowest} to {highest}")
-            if unknown := self._unknown_sends.get(term.text):
-                seen.append(f"plus {unknown:,} with a timeout or another unknown outcome")
-            if seen:
-                parts.append(f"{term.text} was {', '.join(seen)}")
-        return "; ".join(parts)
+        seen = map(self._values_text, self._terms, self._names, self._numbers)
+        return "; ".join(f"{term.text} was {text}" for term, text in zip(self._terms, seen, strict=True) if text)
+
+    @property
+    def of_only_term(self) -> str:
+        """What the condition's term was, or an empty string unless it has exactly one."""
+        if len(self._terms) != 1:
+            return ""
+        # A number such as a lag does not exist until its client has started.
+        return self._values_text(self._terms[0], () if self._numbers[0] else self._names[0], self._numbers[0])
+
+    def _values_text(self, term: Term, names: Iterable[str], numbers: Sequence[float]) -> str:
+        seen = list(first_few(list(names), SEEN_MAX))
+        if numbers:
+            lowest, highest = (self._number_text(term, number) for number in numbers)
+            seen.append(lowest if lowest == highest else f"{lowest} to {highest}")
+        if unknown := self._unknown_sends.get(term.text):
+            seen.append(f"plus {unknown:,} with a timeout or another unknown outcome")
+        return ", ".join(seen)
 
     def _number_text(self, term: Term, number: float) -> str:
         """A wait has the same figure as in the rest of a result, unless it would then read as its limit."""
@@ -106,12 +115,13 @@ def _named(value: Value) -> str:
     return "none" if value is None else str(value)
 
 
-def current_values(expression: Expression, scope: Scope) -> str:
-    """Describe the current values of a condition's terms."""
+def current_values(expression: Expression, scope: Scope, *, of_only_term: bool = False) -> str:
+    """Describe the current values of a condition's terms, or return `SeenValues.of_only_term`."""
     seen = SeenValues(expression)
     seen.note(scope)
+    text = seen.of_only_term if of_only_term else str(seen)
     failed = expression.unnoticed_failures(scope)
-    return f"{seen}; {unnoticed.describe(failed)}" if failed else str(seen)
+    return f"{text}; {unnoticed.describe(failed)}" if failed and text else text
 
 
 def measured_terms(expression: Expression) -> list[Term]:

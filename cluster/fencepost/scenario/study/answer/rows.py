@@ -84,7 +84,7 @@ class Rows:
             counts.sort(key=lambda pair: pair[0] in (INCONCLUSIVE.label, FAIL.label))
             return ", ".join(f"{number} {label}" for label, number in counts)
         (outcome,) = group.outcomes
-        return outcome.label.replace(outcome.words.label, outcome.words.word, 1)
+        return outcome.word
 
     def _worst_verdict_text(self, group: RowGroup) -> str:
         """A row has not passed until all of its runs have."""

@@ -9,8 +9,7 @@ from fencepost.analysis.report.figures.measurement import bound_legend
 from fencepost.analysis.report.figures.one_table import FittedTable, fitted
 from fencepost.analysis.report.figures.table import Table
 from fencepost.analysis.report.figures.text import lines_by_topic, table_lines, time_legend
-from fencepost.analysis.report.layout import wrapped
-from fencepost.analysis.report.terminal import REPLAY_PREFIX
+from fencepost.analysis.report.layout import CommandLine, wrapped
 from fencepost.analysis.wording import count, listed
 from fencepost.scenario.study.answer.answer import Answer, Cause
 from fencepost.scenario.study.formats.side_by_side import side_by_side_lines
@@ -109,7 +108,7 @@ def _most_harmed_lines(answer: Answer) -> list[str]:
 def _cause_lines(answer: Answer, cause: Cause) -> Iterator[str]:
     yield from wrapped(cause.sentences, 0, 2)
     if cause.outcome is not None and (replay := answer.replay(cause.outcome)):
-        yield REPLAY_PREFIX + replay
+        yield CommandLine("replay", replay)
 
 
 def _merged_causes(answer: Answer) -> list[list[str]]:

@@ -268,7 +268,7 @@ function drawControllers(picture) {
   const status = !active
     ? ["none is active"]
     : silent.length
-      ? [`no heartbeat from ${listed(silent).replace(" and ", " or ")}`, `no heartbeat from ${silent.length} brokers`]
+      ? [`no heartbeat from ${listed(silent, 4, "or")}`, `no heartbeat from ${silent.length} brokers`]
       : ["they elect partition leaders"];
   d.text(panel.x, panel.y - 36, "Controllers", "heading");
   d.text(panel.x, panel.y - 12, fitted(panel.width + 10, ...status), `small ${active ? "soft" : "loss"}`);
