@@ -118,7 +118,7 @@ def _merged(own: Document, folder: Path, readers: tuple[Path, ...], on_reduction
         raise ScenarioError([f"cluster/{FROM}: {problem}" for problem in error.problems]) from None
 
 
-def _changed(cluster: Document, changes: Document) -> Document:
+def _changed(cluster: Document, changes: object) -> Document:
     changed: Document = with_patch({"cluster": cluster}, {"cluster": changes})["cluster"]
     return changed
 
