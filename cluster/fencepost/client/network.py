@@ -134,7 +134,7 @@ class NetworkClient:
         return self._links[node.id].connection is not None
 
     def is_throttled(self, node: BrokerEndpoint, now: int) -> bool:
-        """Return whether a connected node has asked the client to wait, because of a quota."""
+        """Return whether a connected node has throttled the client because of a quota."""
         connection = self._links[node.id].connection
         return connection is not None and connection.throttled_until_ms > now
 

@@ -107,8 +107,8 @@ def _body_lines(result: RunResult, *, verbose: bool, is_brief: bool) -> Iterator
         untold = {records.client for records in result.given_up if not _is_told(records, accounts)}
         result = replace(result, given_up=tuple(records for records in result.given_up if records.client in untold))
         rejections = _named_rejections(accounts, "\n".join(printed))
-        told = {sentence for subject, sentence in result.obstacle_subjects if subject in rejections}
-        result = replace(result, obstacles=tuple(one for one in result.obstacles if one not in told))
+        explained = {sentence for subject, sentence in result.obstacle_subjects if subject in rejections}
+        result = replace(result, obstacles=tuple(one for one in result.obstacles if one not in explained))
     for sentence in (*record_sentences(result, verbose=verbose, is_brief=is_brief), *result.obstacles):
         yield from wrapped(sentence)
 

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class OutputFiles:
-    """What the options ask to write. `folder` is that of `--report`, and `variants` the file of `--save-variants`."""
+    """The requested outputs. `folder` is that of `--report`, and `variants` the file of `--save-variants`."""
 
     has_report: bool
     folder: Path | None = None

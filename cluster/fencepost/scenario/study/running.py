@@ -99,7 +99,7 @@ def run_study(
 
 
 def run_rounds(study: Study, run_round: Callable[[_Runs], Iterable[Done[_Kept]]]) -> Iterator[Done[_Kept]]:
-    """Run a list of values in one round, and a range in as many as its searches ask for. Raises ScenarioError."""
+    """Run a list of values in one round, and a range in as many as its searches need. Raises ScenarioError."""
     if study.span is None:
         yield from run_round(study.runs())
         return

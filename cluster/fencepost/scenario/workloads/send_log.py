@@ -86,7 +86,7 @@ class SendLog:
             self._complete(RecordAcknowledged(*record, -1 if metadata is None else metadata.offset), None)
 
     def _is_never_stored(self, error: BaseException) -> bool:
-        """aiokafka does not tell how its earlier attempts ended."""
+        """aiokafka does not report how its earlier attempts ended."""
         code = self._workload.library.code_of(error)
         if code in REJECTIONS:
             return True

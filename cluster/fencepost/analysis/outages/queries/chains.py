@@ -1,4 +1,4 @@
-"""Answers `delay(PRODUCER -> READER)`: the wait of each record from its first send to the end of its chain.
+"""Measures `delay(PRODUCER -> READER)`: the wait of each record from its first send to the end of its chain.
 
 A record has one of these states:
 

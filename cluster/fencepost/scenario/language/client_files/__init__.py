@@ -8,7 +8,7 @@
     reader.py        one or more files to a `Reading`
     config_from.py   merges a `Reading` into a client of a scenario
     precedence.py    lets the scenario's own keys and overrides win
-    advice.py        says where in the file a new value belongs
+    advice.py        finds where in the file a new value belongs
 
 Files hold passwords, so no message quotes a line, and only the values of known settings leave this package.
 """

@@ -1,4 +1,4 @@
-"""Says what to write in a client's file to give it a new value of a setting. No file is edited."""
+"""Describes what to write in a client's file to give it a new value of a setting. No file is edited."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ def causes_led_by(rows: Rows, outcomes: Sequence[Outcome]) -> list[Cause]:
 
 
 def subject_of(rows: Rows, outcome: Outcome) -> str:
-    """Name a run by its variant and its values, as far as they tell it from the others."""
+    """Name a run by its variant and its values, as far as they distinguish it from the others."""
     combination = outcome.combination
     labels = rows.groups[rows.index_of(combination)].labels
     first_value = len(labels) - len(combination.values)

@@ -94,7 +94,7 @@ class Rows:
         return CRASHED if group.outcomes[0].verdict == CRASHED else group.verdict.word
 
     def _reason(self, group: RowGroup) -> str:
-        """A rejected setting says more than a failed check, which says more than an undecided one."""
+        """Prefer a rejected setting to a failed check, and that to an undecided one."""
         unexpected = [check for outcome in group.outcomes for check in outcome.unexpected_checks]
         if self.is_worst_of and not unexpected and any(outcome.fails_on_purpose for outcome in group.outcomes):
             return "failed as expected"

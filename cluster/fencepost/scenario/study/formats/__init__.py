@@ -1,1 +1,1 @@
-"""Shows an `Answer`. A format does not ask what kind of study it has, and does not read text back."""
+"""Shows an `Answer`. A format does not depend on the kind of study, and does not read text back."""

@@ -1,4 +1,4 @@
-"""The searches of a study with a range, which ask for their runs in rounds."""
+"""The searches of a study with a range, which request their runs in rounds."""
 
 from __future__ import annotations
 
