@@ -79,9 +79,20 @@ def test_run_waits_until_a_slow_member_has_run_out_of_records(rate, verdict):
 
 
 @pytest.mark.thorough
-def test_backlog_that_grows_by_a_record_in_minutes_is_no_pass():
-    result = result_of(clients={"shop": {"rate": "0.1/s"}, "worker": {"work": "11s", "instances": None}})
-    assert result.verdict in ("different", "inconclusive")
+@pytest.mark.extended_except("11s")
+@pytest.mark.parametrize(
+    ("rate", "work", "verdict"),
+    [
+        ("0.1/s", "11s", "different"),
+        ("0.1/s", "9900ms", "as-expected"),
+        ("2/s", "504ms", "different"),
+        ("0.03/s", "60s", "different"),
+    ],
+)
+def test_backlog_that_grows_by_a_record_in_minutes_fails(rate, work, verdict):
+    result = result_of(clients={"shop": {"rate": rate}, "worker": {"work": work, "instances": None}})
+    assert result.verdict == verdict
+    assert ("lacks capacity" in result.checks[0].detail) == (verdict == "different")
 
 
 @pytest.mark.thorough

@@ -24,7 +24,6 @@ from fencepost.analysis.invariants.registry import INVARIANTS
 from fencepost.analysis.outages.periods import Period
 from fencepost.analysis.outages.queries.growing_lags import growing_lags
 from fencepost.analysis.outages.queries.trends import (
-    TREND_US,
     WINDOW_US,
     BacklogHistory,
     Sample,
@@ -32,6 +31,7 @@ from fencepost.analysis.outages.queries.trends import (
     is_falling_behind,
     is_saturated,
     may_be_saturated,
+    trend_span_us,
 )
 from fencepost.analysis.outages.queries.unfinished import UnfinishedWait, waiting_now
 from fencepost.analysis.outages.tracking.producers import ProducerWaits
@@ -324,18 +324,30 @@ class Settling:
     def _awaits_backlogs(self, behind: Sequence[_Client], endless: dict[_Client, UnfinishedWait]) -> bool:
         """Whether a backlog is neither steady nor without a bound. Those without one are added to `endless`."""
         is_open = False
-        trends = {client: self._histories[client].trend() for client in behind if client not in endless}
+        trends = {
+            client: self._histories[client].trend(self._trend_us(client)) for client in behind if client not in endless
+        }
         catching_up = [client for client, trend in trends.items() if trend == "unknown" and isinstance(client, Reader)]
         for client, trend in trends.items():
             if self._has_temporary_input(client, catching_up):
                 self._temporary_input_us[client] = self._now_us
-            has_lasting_input = self._now_us >= self._temporary_input_us.get(client, 0) + TREND_US
+            span_us, lasting_input_us = self._trend_us(client), self._temporary_input_us.get(client, 0)
+            has_lasting_input = self._now_us >= lasting_input_us + span_us
             may_be_endless = trend == "stuck" or (trend == "growing" and has_lasting_input)
-            if may_be_endless and (wait := self._without_bound(client, is_stuck=trend == "stuck")):
+            falls_behind = isinstance(client, Reader) and bool(self._members_that(is_falling_behind, client))
+            if falls_behind and not may_be_endless:
+                span_us = self._histories[client].slow_growth_us(lasting_input_us, span_us)
+                may_be_endless = span_us > 0
+            if may_be_endless and (wait := self._without_bound(client, span_us, is_stuck=trend == "stuck")):
                 endless[client] = wait
-            elif trend != "steady" or (isinstance(client, Reader) and self._members_that(is_falling_behind, client)):
+            elif trend != "steady" or falls_behind:
                 is_open = True
         return is_open
+
+    def _trend_us(self, client: _Client) -> int:
+        members = client.members if isinstance(client, Reader) else ()
+        workloads = (own for name, own in self._workloads.controls.items() if name in members)
+        return trend_span_us(max((own.client.work for own in workloads), default=0))
 
     def _has_temporary_input(self, client: _Client, catching_up: Sequence[Reader]) -> bool:
         """Whether some of a client's records come from a producer with a `count`, or a copier that is catching up."""
@@ -347,8 +359,8 @@ class Settling:
         has_count = any(clients[name].count for name in (sources | names) & sending & clients.keys())
         return has_count or any(not sources.isdisjoint(own.members) for own in catching_up if own is not client)
 
-    def _without_bound(self, client: _Client, *, is_stuck: bool) -> UnfinishedWait | None:
-        """Return a wait that grows, unless a timeout may yet end it."""
+    def _without_bound(self, client: _Client, span_us: int, *, is_stuck: bool) -> UnfinishedWait | None:
+        """Return a wait that has grown for a span of time, unless a timeout may yet end it."""
         history, now_us = self._histories[client], self._now_us
         kind = client.kind if isinstance(client, Reader) else "producer"
         wait = UnfinishedWait(kind, client.name, Period(now_us, now_us), client.names)
@@ -356,7 +368,7 @@ class Settling:
         if not busy and not self._has_outlasted_timeouts(wait, max(self._changed_us, history.began_us)):
             return None
         subject = f"{kind} {shown(client.name)}"
-        finished, arrived = history.rates()
+        finished, arrived = history.rates(span_us)
         if is_stuck:
             cause = (
                 f"{subject} makes no progress{' in some partitions' if finished else ''}, and every timeout has passed"
