@@ -192,3 +192,16 @@ def test_unstable_offsets_name_the_transaction_that_holds_them():
     account = result_of(cluster, f"{SHOP}, {copier}, {reader}", steps, "35s", check).accounts[0]
     assert named(account, "pending-offsets") == {"transaction.timeout.ms=20000"}
     assert seconds_of(account, "retry") < 1.3
+
+
+@pytest.mark.extended_except("False")
+@pytest.mark.parametrize(("timeout_ms", "expires"), [(3000, True), (30000, False)])
+def test_copier_whose_batch_outlasts_its_transaction_names_that_timeout(timeout_ms, expires):
+    cleanup = "transaction.abort.timed.out.transaction.cleanup.interval.ms: 1000"
+    cluster = f"brokers: 1, controllers: 1, topics: {{orders: {{}}, out: {{}}}}, config: {{{cleanup}}}"
+    config = f"transaction.timeout.ms: {timeout_ms}, session.timeout.ms: 8000"
+    copier = f"job: {{transact: orders, to: out, group: g, committed: end, work: 400ms, config: {{{config}}}}}"
+    clients, check = f"shop: {{produce: orders, rate: 2/s, count: 30}}, {copier}", "{always: delay(group:g) < 9s}"
+    steps = "{at: 1s, kill: job, for: 1s}, {at: 20s, reconfigure: {client: job, work: 1ms}}"
+    account = result_of(cluster, clients, steps, "25s", check).accounts[0]
+    assert ("transaction.timeout.ms=3000" in named(account, "transaction-expired")) == expires

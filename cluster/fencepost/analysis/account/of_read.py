@@ -14,6 +14,7 @@ from fencepost.analysis.account.harm import Harm
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_group import GroupWait, work_wait
 from fencepost.analysis.account.of_partition import Partition, coordinator_of, coordinator_wait
+from fencepost.analysis.account.of_rejection import expired_transaction
 from fencepost.analysis.account.of_request import Requests, error_causes
 from fencepost.analysis.account.of_send import OpenTransaction, SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Overlap
@@ -44,7 +45,8 @@ class ReadWait:
 
     def __init__(self, run: IndexedRun, record: Record, harm: Harm) -> None:
         group, start_us, end_us = harm.group, run.time_us(harm.start_s), run.time_us(harm.end_s)
-        self._run, self._record, self._group, self._start_us = run, record, group, start_us
+        self._run, self._record, self._group = run, record, group
+        self._start_us, self._end_us = start_us, end_us
         self._partition = partition = Partition(run, record.partition)
         self._readers = run.members(group) if group else [harm.client]
         self._is_shared = any(run.workload(name, start_us).is_share_group for name in self._readers)
@@ -116,7 +118,15 @@ class ReadWait:
         overload = self._backlog.overload(reason.subject, now.time_us, owned)
         if self._members and any(event.kind == "overloaded" for event in overload):
             overload += self._members.imbalance(reason.subject, now)
-        return replace(reason, partitions=self._partition.names).because(causes, overload)
+        return replace(reason, partitions=self._partition.names).because(causes, overload, self._lost_work(reason))
+
+    def _lost_work(self, reason: Reason) -> list[Reason]:
+        """Return the timeout that makes a busy copier begin its records again."""
+        if reason.kind != "busy":
+            return []
+        expired = expired_transaction(self._run, reason.subject, self._start_us, self._end_us)
+        limits = self._run.client_configs(reason.subject, "max.poll.records")
+        return [replace(each, configs=(*each.configs, *limits)) for each in expired]
 
     def _replica_shortage(self, now: Now) -> Reason | None:
         mark = now.last(self._commits)

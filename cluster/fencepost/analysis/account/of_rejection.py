@@ -179,3 +179,13 @@ _MEANINGS: dict[str, tuple[str, tuple[str, ...]]] = {
     "SHARE_SESSION_LIMIT_REACHED": ("the broker has no free share session", ("group.share.max.share.sessions",)),
 }
 """The errors that have only one cause, and the broker configs that decide it."""
+
+
+def expired_transaction(run: IndexedRun, producer: str, since_us: int, until_us: int) -> list[Reason]:
+    """Return the first timeout of a producer's transactions in a period. None of its records can then be committed."""
+    name = run.workload(producer, since_us).transactional_id
+    reasons = []
+    for timeout in between(run.of(TransactionTimedOut, transactional_id=name), since_us, until_us)[:1]:
+        configs = (Config("transaction.timeout.ms", str(timeout.event.timeout_ms), producer),)
+        reasons.append(Reason("transaction-expired", producer, configs=configs, evidence=(timeout,)))
+    return reasons

@@ -9,11 +9,12 @@ from fencepost.analysis.account import faults
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.of_partition import Partition, capacity_wait
 from fencepost.analysis.account.of_rejection import conflicting_configs, obstacle_behind, repetition
-from fencepost.analysis.account.reason import Now, Reason, between, where
+from fencepost.analysis.account.reason import Events, Now, Reason, between, where
 from fencepost.analysis.account.run import IndexedRun, reported_configs
 from fencepost.analysis.cluster.stored_cuts import with_cuts
 from fencepost.analysis.outages.outage import OFFSETS_TOPIC
 from fencepost.analysis.outages.thresholds import OUTAGE_US
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed, RequestThrottled
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.waits import CONNECT, HANDSHAKE, REQUEST, ConnectionFailed
@@ -46,6 +47,17 @@ def error_causes(run: IndexedRun, error: Traced[RequestFailed]) -> list[Reason]:
     return faults.local_faults(run, Now(error.time_us, 0), error.node)
 
 
+def _served(run: IndexedRun, client: str, partition: TopicPartition) -> Events:
+    """Return the successful responses to a client's requests for a partition."""
+
+    def is_served(response: Traced[ProduceCompleted | RecordsFetched]) -> bool:
+        event = response.event
+        is_success = isinstance(event, RecordsFetched) or event.is_acknowledged
+        return is_success and (event.topic, event.partition) == partition
+
+    return where(run.of(ProduceCompleted, RecordsFetched, client=client), is_served)
+
+
 class Requests:
     """The requests of one client to one partition, in a wait that began at `since_us`."""
 
@@ -62,20 +74,13 @@ class Requests:
             of_other_side = _OF_PRODUCERS if partition.key.topic in workload.read_topics else _OF_CONSUMERS
             self._failures = [one for one in self._failures if one.event.timed_out not in of_other_side]
         self._timeouts = [one for one in self._failures if one.event.limit and one.event.broker >= 0]
-        responses = self._run.of(ProduceCompleted, RecordsFetched, client=client)
-        recent = between(responses, since_us - _BACKOFF_US, maxsize)
-        self._responses = where(recent, self._is_served)
+        self._responses = between(self._run.once(_served, client, partition.key), since_us - _BACKOFF_US, maxsize)
         self._errors = [
             error
             for error in self._run.of(RequestFailed, client=client)
             if error.event.error not in _OF_PROTOCOL
             if not error.event.partitions or partition.names[0] in error.event.partitions
         ]
-
-    def _is_served(self, response: Traced[ProduceCompleted | RecordsFetched]) -> bool:
-        event = response.event
-        is_success = isinstance(event, RecordsFetched) or event.is_acknowledged
-        return is_success and (event.topic, event.partition) == self._partition.key
 
     def quota_wait(self, now: Now) -> Reason | None:
         """Return the quota for which a broker has muted the client."""

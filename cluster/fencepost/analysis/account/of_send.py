@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import cache, partial
+from sys import maxsize
 from typing import Any, NamedTuple
 
 from msgspec.structs import replace
@@ -14,7 +15,7 @@ from fencepost.analysis.account.of_group import work_wait
 from fencepost.analysis.account.of_partition import Partition, coordinator_of, coordinator_wait
 from fencepost.analysis.account.of_request import Requests
 from fencepost.analysis.account.overlap import Blocker, Overlap
-from fencepost.analysis.account.reason import Now, Reason, between, last_by, time_of, where
+from fencepost.analysis.account.reason import Events, Now, Reason, between, last_by, time_of, where
 from fencepost.analysis.account.run import IndexedRun
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
@@ -48,6 +49,28 @@ def _is_ahead(batch: ProduceCompleted | ProduceAppended, offset: int | None) -> 
     return offset < 0 or batch.base_offset + batch.count <= offset
 
 
+def _held_batches(run: IndexedRun, producer: str) -> Events:
+    """Return the completions of a producer's batches that waited long for their replicas."""
+
+    def is_held(batch: Traced[ProduceCompleted]) -> bool:
+        event = batch.event
+        return event.latency_us >= _HELD_US and event.acks == _ALL_REPLICAS and event.base_offset >= 0
+
+    return where(run.of(ProduceCompleted, client=producer), is_held)
+
+
+def _appended_batches(run: IndexedRun, producer: str, partition: TopicPartition) -> tuple[Events, Events]:
+    """Return the completions of a producer's batches that a leader appended, and the appends that have none."""
+
+    def place(batch: Traced[ProduceAppended | ProduceCompleted]) -> tuple[str, int, int]:
+        return batch.node, batch.event.leader_epoch, batch.event.base_offset
+
+    completions, appends = (run.of(kind, partition=partition) for kind in (ProduceCompleted, ProduceAppended))
+    completions = where(completions, lambda one: one.event.client == producer and one.event.base_offset >= 0)
+    completed = set(map(place, completions))
+    return completions, where(appends, lambda one: one.event.client == producer and place(one) not in completed)
+
+
 class SendWait:
     """A producer's batches to one partition complete in order, so each send waits for what the oldest one does.
 
@@ -79,10 +102,8 @@ class SendWait:
         self._awaits_commit = any(batch.event.acks == _ALL_REPLICAS for batch in (*batches[:1], *batches[-1:]))
         self._held_elsewhere = [
             batch
-            for batch in batches
-            if batch.time_us > start_us and batch.event.latency_us >= _HELD_US
-            if batch.event.acks == _ALL_REPLICAS and batch.event.base_offset >= 0
-            if (batch.event.topic, batch.event.partition) != partition.key
+            for batch in self._run.once(_held_batches, producer)
+            if batch.time_us > start_us and (batch.event.topic, batch.event.partition) != partition.key
         ]
         self._partitions = cache(partial(Partition, self._run))
         self._transaction = OpenTransaction(self._run, producer, end_us)
@@ -96,21 +117,16 @@ class SendWait:
 
     def _find_attempts(self, end_us: int) -> list[_Attempt]:
         run, key = self._run, self._partition.key
-        completions = where(run.of(ProduceCompleted, partition=key), lambda one: one.event.client == self._producer)
+        completions, uncompleted = run.once(_appended_batches, self._producer, key)
         attempts = [
             _Attempt(one.time_us, one.time_us - one.event.latency_us, one)
-            for one in completions
-            if one.time_us > self._start_us
-            and one.time_us - one.event.latency_us < end_us
-            and one.event.base_offset >= 0
+            for one in between(completions, self._start_us + 1, maxsize)
+            if one.time_us - one.event.latency_us < end_us
         ]
-        completed = {(one.node, one.event.leader_epoch, one.event.base_offset) for one in completions}
-        for append in between(run.of(ProduceAppended, partition=key), 0, end_us):
-            event = append.event
-            if event.client == self._producer and (append.node, event.leader_epoch, event.base_offset) not in completed:
-                exits = faults.processes(run, append.node)  # a broker that is killed reports no completion
-                ended = Now(append.time_us, 0).next(exits, lambda one: one.event.state not in ("paused", "resumed"))
-                attempts.append(_Attempt(ended.time_us if ended else end_us, append.time_us, append))
+        for append in between(uncompleted, 0, end_us):
+            exits = faults.processes(run, append.node)  # a broker that is killed reports no completion
+            ended = Now(append.time_us, 0).next(exits, lambda one: one.event.state not in ("paused", "resumed"))
+            attempts.append(_Attempt(ended.time_us if ended else end_us, append.time_us, append))
         return attempts
 
     def __call__(self, now: Now) -> Reason | None:

@@ -12,14 +12,15 @@ from msgspec import structs
 from fencepost.analysis.account import faults
 from fencepost.analysis.account.chain import event_links, link_of
 from fencepost.analysis.account.harm import Harm, HarmKind
-from fencepost.analysis.account.link import UNEXPLAINED, Account, Config, Link
+from fencepost.analysis.account.link import UNEXPLAINED, Account, Link
 from fencepost.analysis.account.of_chain import ThroughChain
 from fencepost.analysis.account.of_partition import Partition, quorum_wait
 from fencepost.analysis.account.of_read import ReadWait
+from fencepost.analysis.account.of_rejection import expired_transaction
 from fencepost.analysis.account.of_request import Requests
 from fencepost.analysis.account.of_send import SendWait
 from fencepost.analysis.account.overlap import SLIVER_US, Blocker
-from fencepost.analysis.account.reason import Now, Reason, between
+from fencepost.analysis.account.reason import Now, Reason
 from fencepost.analysis.account.records import Record, failed_record, waiting_record
 from fencepost.analysis.account.run import IndexedRun, reported_configs
 from fencepost.analysis.account.wording import meanwhile_sentence, wait_title
@@ -28,7 +29,6 @@ from fencepost.analysis.outages.thresholds import OUTAGE_US
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import ABORTED, CLIENT_EXITS, PhaseBegan
-from fencepost.base.trace.transactions import TransactionTimedOut
 from fencepost.base.units import US_PER_SECOND
 
 _TOLD_SHARE = 0.05
@@ -153,15 +153,7 @@ def giving_up(run: IndexedRun, record: Record, end_us: int) -> list[Reason]:
         return [Reason("aborted", record.producer, evidence=(outcome,))]
     configs = reported_configs(record.producer, *outcome.event.limits)
     failure = Reason("gave-up", record.producer, configs=configs, detail=outcome.event.error, evidence=(outcome,))
-    return [*_expired_transaction(run, record, outcome.time_us), failure]
-
-
-def _expired_transaction(run: IndexedRun, record: Record, end_us: int) -> Iterator[Reason]:
-    """Yield the timeout of a record's transaction, after which none of its records can be committed."""
-    producer, name = record.producer, run.workload(record.producer, record.sent_us).transactional_id
-    for timeout in between(run.of(TransactionTimedOut, transactional_id=name), record.sent_us, end_us)[:1]:
-        configs = (Config("transaction.timeout.ms", str(timeout.event.timeout_ms), producer),)
-        yield Reason("transaction-expired", producer, configs=configs, evidence=(timeout,))
+    return [*expired_transaction(run, record.producer, record.sent_us, outcome.time_us), failure]
 
 
 def _account(run: IndexedRun, harm: Harm, blocker: Blocker, endings: list[Reason] | None = None) -> Account:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import cached_property
 from operator import attrgetter
-from typing import Any
+from typing import Any, TypeVar
 
 from fencepost.analysis.account.link import Config
 from fencepost.analysis.account.reason import Events, grouped, last_by, node_of, time_of
@@ -27,6 +27,7 @@ from fencepost.base.trace.selection import select
 from fencepost.base.trace.waits import WorkloadStarted
 from fencepost.base.units import US_PER_SECOND
 
+_Derived = TypeVar("_Derived")
 _Kinds = tuple[type[TraceEvent], ...]
 
 _TIMESTAMP_LIMITS = (
@@ -61,6 +62,7 @@ class IndexedRun:
         self.trace, self.zero_us, self.setting, self.is_traced = trace, zero_us, setting or Setting(), is_traced
         self._selections: dict[_Kinds, Events] = {}
         self._indexes: dict[tuple[_Kinds, str], dict[object, Events]] = {}
+        self._derived: dict[Hashable, Any] = {}
         self._states: dict[TopicPartition, list[Traced[Any]]] = {}
         self._partitions: dict[str, tuple[TopicPartition, ...]] = {}
         self._client_configs: dict[str, dict[str, Config]] = {}
@@ -102,6 +104,14 @@ class IndexedRun:
             key_of = _KEYS.get(field) or attrgetter(f"event.{field}")
             self._indexes[kinds, field] = grouped(self.all(*kinds), key_of)
         return self._indexes[kinds, field].get(value, ())
+
+    def once(self, derive: Callable[..., _Derived], *arguments: Hashable) -> _Derived:
+        """Return `derive(self, *arguments)`, which is computed only once. One wait can include thousands of sends."""
+        key = derive, arguments
+        if key not in self._derived:
+            self._derived[key] = derive(self, *arguments)
+        derived: _Derived = self._derived[key]
+        return derived
 
     @cached_property
     def processes(self) -> Processes:
