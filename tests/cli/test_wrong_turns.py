@@ -216,6 +216,7 @@ def test_validate_loads_nothing_that_runs_a_cluster(tmp_path):
     modules = python(code, tmp_path).stdout.split()
     assert "fencepost.lab.spec" in modules
     assert not {"fencepost.server.broker", "fencepost.server.controller", "asyncio", "kio"} & {*modules}
+    assert "fencepost.scenario.language.programs.token_forms" not in modules
 
 
 @pytest.mark.thorough

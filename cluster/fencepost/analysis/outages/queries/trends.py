@@ -1,4 +1,4 @@
-"""Whether a client's backlog is gone, steady, shrinking or growing, from samples that are taken while the load goes on.
+"""Whether a client's backlog is gone, steady, shrinking or growing, from samples that are taken under load.
 
 A client that is not late may still be falling behind slowly. So a reader has caught up only if each of its busy members
 has also run out of records, at least for a moment.

@@ -32,7 +32,7 @@ def targets(plan: Plan, kind: str) -> list[Target]:
     return [Target(name, name) for name in nodes]
 
 
-def asks_only_for_findings(plan: Plan, kind: str) -> bool:
+def needs_only_findings(plan: Plan, kind: str) -> bool:
     """Whether an import has no check that further cases of a kind could break: on waits, or of the user's own."""
     return _has_cases_of(plan, kind) and all(check.id == DURABLE for check in plan.checks)
 

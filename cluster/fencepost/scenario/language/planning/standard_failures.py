@@ -266,7 +266,7 @@ class _Generator:
         failures = [self._with_racing_member(kind, failure) for failure in self._failures(kind)]
         if KINDS[kind].has_lagging_cases:
             failures += list(self._lagging(kind, failures))
-        is_brief = imported_cases.asks_only_for_findings(self._plan, kind)
+        is_brief = imported_cases.needs_only_findings(self._plan, kind)
         if KINDS[kind].has_aimed_cases and not is_brief:
             failures += self._aimed(kind)
         cases = [self._case(kind, failure) for failure in failures]
@@ -443,7 +443,7 @@ class _Generator:
         steps = imported_cases.with_erased_storage(self._plan, steps)
         patch = self._settling_after([*steps, *self._least_duration()]) | failure.changes
         name = f"{kind}-{failure.target}".removesuffix("-")
-        checks = [check for check in self._checks_under(kind) if _judges_records(check) or not failure.lags]
+        checks = [check for check in self._checks_under(kind) if _is_about_records(check) or not failure.lags]
         if not failure.lags:
             self._require_scopes(checks, name, at_us, at_us + self._jitter_us + failure.lasts_us)
         patch |= self._with_only(checks, self._moved_scopes(checks, failure, at_us))
@@ -584,6 +584,6 @@ def _opening_records(producer: str, records: int, failure_us: int) -> Step:
     return {"id": f"opening-records-{producer}", "at": at, "reconfigure": change, "for": "1s"}
 
 
-def _judges_records(check: PlannedCheck) -> bool:
+def _is_about_records(check: PlannedCheck) -> bool:
     """Whether a check is about what became of records, and not about how long anything took."""
     return check.statement in INVARIANTS or (check.expression is not None and check.expression.at_end_only)

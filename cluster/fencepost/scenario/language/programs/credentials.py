@@ -14,9 +14,6 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote, unquote_plus
 
-from fencepost.scenario.language.programs.login_options import passwords_in_arguments, passwords_in_script
-from fencepost.scenario.language.programs.token_forms import TOKEN
-
 PLACEHOLDER = re.compile(r"\{[\w.:-]+\}")
 
 _CREDENTIAL_NAME = re.compile(
@@ -110,6 +107,10 @@ def is_switch(value: str) -> bool:
 
 def credentials_in(text: str) -> Iterator[Credential]:
     """Yield the credentials in any text, such as a shell command, a connection string or JSON."""
+    # Their patterns take long to compile, and most commands never search a text.
+    from fencepost.scenario.language.programs.login_options import passwords_in_script  # noqa: PLC0415
+    from fencepost.scenario.language.programs.token_forms import TOKEN  # noqa: PLC0415
+
     yield from _labeled_credentials(text)
     for password in passwords_in_script(text):
         yield from _checked(None, *password)
@@ -147,6 +148,8 @@ def _labeled_credentials(text: str) -> Iterator[Credential]:
 
 def credentials_in_command(words: Sequence[str]) -> Iterator[Credential]:
     """Yield the credentials in a command's arguments. No character ends a value before its argument does."""
+    from fencepost.scenario.language.programs.login_options import passwords_in_arguments  # noqa: PLC0415
+
     for option, word in pairwise(["", *words]):
         if re.fullmatch(r"--?[\w.-]+", option) and not word.startswith("-"):
             yield from _checked(option, word)

@@ -1,6 +1,6 @@
 """Decides when a run with `duration: settled` ends its load.
 
-Once the steps are over, the load goes on until all of this has held for a few seconds:
+Once the steps are over, the load continues until all of this has held for a few seconds:
 
 - The cluster has noticed its failed nodes, and every group is stable with the members that run.
 - Each member that lost its coordinator has committed again, and each producer has met the failure in each partition.
