@@ -40,7 +40,9 @@ from fencepost.runtime.collector import keep_existing_objects
 if TYPE_CHECKING:
     from fencepost.cli.runs.study_output import StudyOutput
     from fencepost.scenario import Plan, World
+    from fencepost.scenario.language.planning.broker_targets import BrokerChoice
     from fencepost.scenario.study.study import Study, StudyRequest
+    from fencepost.scenario.study.used_brokers import Rehearsals
 
 _EXAMPLE = "fencepost run demo --variant acks-1 --why"
 _EPILOG = f"{WHICH_COMMAND}\n\nExit codes: 0 as expected, 1 failed, 2 usage, 3 inconclusive, 4 could not start."
@@ -187,6 +189,7 @@ def run(
             seeds=None if why else seeds,
             backends=backends,
             checks_backends=not (name or bootstrap),
+            find_brokers=_rehearse,
         )
         prepare()
         _warn_of_repeats(overrides)
@@ -263,6 +266,16 @@ def run(
 
         serve_page({"run": str(command.report)})
     raise typer.Exit(code)
+
+
+def _rehearse(rehearsals: Rehearsals) -> BrokerChoice:
+    from fencepost.cli.runs.progress_bar import clear_progress, draw_progress
+    from fencepost.scenario.study.used_brokers import used_brokers
+
+    try:
+        return used_brokers(rehearsals, partial(draw_progress, unit="rehearsals"))
+    finally:
+        clear_progress()
 
 
 def _reject_first(*misuses: tuple[object, str]) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from itertools import chain, combinations, compress, product
@@ -65,9 +65,18 @@ class Combination:
 
 
 def with_values(
-    document: Document, case: Combination, plan: Plan, variations: Sequence[Variation], span: ValueRange | None
+    document: Document,
+    case: Combination,
+    plan: Plan,
+    variations: Sequence[Variation],
+    span: ValueRange | None,
+    *,
+    omitted: Collection[Sequence[str]],
 ) -> Iterator[tuple[Combination, Plan]]:
-    """Yield each combination of a case with the values, and its plan. A range has its ends. Raises ScenarioError."""
+    """Yield each combination of a case with the values, and its plan. A range has its ends. Raises ScenarioError.
+
+    A combination is left out if it has all the assignments of an entry in `omitted`.
+    """
     if not variations:
         yield case, plan
         return
@@ -85,6 +94,8 @@ def with_values(
     case = replace(case, paths=paths, range_paths=range_paths, own_value=own_value, is_default=is_default)
     for values, labels in zip(_value_lists(variations), _value_lists(labelled_variations), strict=True):
         assignments = [f"{path}={value}" for own, value in zip(path_lists, values, strict=True) for path in own]
+        if any(map(set(assignments).issuperset, omitted)):
+            continue
         combination = replace(case, values=labels, overrides=(*case.overrides, *assignments))
         varied = varied_plan(document, combination, assignments)
         warnings = tuple(filter(None, (override_warning(path, varied) for path in paths)))

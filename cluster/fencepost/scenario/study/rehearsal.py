@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
@@ -41,18 +41,27 @@ class Placement(NamedTuple):
     isr: frozenset[str]
 
 
+class Hit(NamedTuple):
+    """A step that hits a broker, and the broker's side if it is a network fault."""
+
+    step: str
+    side: int
+
+
 @dataclass
 class PartitionUse:
     """What happened to a partition. Its `placements` begin with the load, and the rest with the time of the failure."""
 
     placements: list[Placement] = field(default_factory=list)
     served: defaultdict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
-    """The stated clients whose records each broker took or delivered."""
+    """The clients whose records each broker took or delivered. Instances count as one, unless a check names them."""
+    produced: Counter[str] = field(default_factory=Counter)
+    """How many records each broker took from clients."""
     is_written: bool = False
 
     @property
     def users(self) -> frozenset[str]:
-        """The stated clients that any broker served."""
+        """The clients that any broker served."""
         return frozenset().union(*self.served.values())
 
 
@@ -61,8 +70,9 @@ class ClusterUse:
     """What one rehearsal showed."""
 
     plan: Plan
+    checked_names: frozenset[str]
     partitions: defaultdict[TopicPartition, PartitionUse] = field(default_factory=lambda: defaultdict(PartitionUse))
-    steps: defaultdict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
+    steps: defaultdict[str, set[Hit]] = field(default_factory=lambda: defaultdict(set))
     """The scenario's own steps that hit each broker."""
     process_states: dict[str, set[ProcessState]] = field(default_factory=dict)
     """The states in which a failure may find each broker."""
@@ -86,7 +96,7 @@ def rehearse(plan: Plan, rehearsal: Rehearsal, seed: int) -> ClusterUse:
 
 class _TraceReader:
     def __init__(self, plan: Plan, rehearsal: Rehearsal) -> None:
-        self._plan, self._rehearsal, self._use = plan, rehearsal, ClusterUse(plan)
+        self._plan, self._rehearsal, self._use = plan, rehearsal, ClusterUse(plan, rehearsal.checked_names)
         self._names: dict[int, str] = {number: name for name, number in plan.cluster.node_ids.items()}
         self._newest: dict[TopicPartition, PartitionMetadataApplied] = {}
         self._processes: dict[str, ProcessState] = {broker.name: "down" for broker in plan.cluster.brokers}
@@ -121,10 +131,18 @@ class _TraceReader:
                 self._change_process(node, _PROCESS_STATES.get(state, "down"), may_meet_failure=may_meet_failure)
             case StepEnded(outcome=outcome) if outcome == TIMED_OUT:
                 self._use.is_complete = False
-            case StepFired(step=firing, targets=targets):
-                self._fired.add(step := base_step(firing))
-                for broker in self._processes.keys() & targets if step != FAILURE_STEP else ():
-                    self._use.steps[broker].add(step)
+            case StepFired() as fired:
+                self._fire(fired)
+
+    def _fire(self, fired: StepFired) -> None:
+        step = base_step(fired.step)
+        self._fired.add(step)
+        if step == FAILURE_STEP:
+            return
+        sides = [side.split(",") for side in fired.sides]
+        for side, names in enumerate(sides or [fired.targets]):
+            for broker in self._processes.keys() & names:
+                self._use.steps[broker].add(Hit(step, side))
 
     def _change_process(self, node: str, state: ProcessState, *, may_meet_failure: bool) -> None:
         if node in self._processes:
@@ -151,8 +169,16 @@ class _TraceReader:
 
     def _follow_records(self, traced: Traced) -> None:
         event = traced.event
-        if isinstance(event, ProduceAppended | RecordsFetched | ShareRecordsFetched):
-            client = self._plan.stated_name(event.client) if event.client in self._plan.clients else event.client
-            self._use.partitions[TopicPartition(event.topic, event.partition)].served[traced.node].add(client)
-        elif isinstance(event, BatchAppended):
-            self._use.partitions[TopicPartition(event.topic, event.partition)].is_written = True
+        if not isinstance(event, BatchAppended | ProduceAppended | RecordsFetched | ShareRecordsFetched):
+            return
+        use = self._use.partitions[TopicPartition(event.topic, event.partition)]
+        if isinstance(event, BatchAppended):
+            use.is_written = True
+            return
+        use.served[traced.node].add(self._user(event.client))
+        if isinstance(event, ProduceAppended):
+            use.produced[traced.node] += event.count
+
+    def _user(self, client: str) -> str:
+        is_interchangeable = client in self._plan.clients and client not in self._rehearsal.checked_names
+        return self._plan.stated_name(client) if is_interchangeable else client

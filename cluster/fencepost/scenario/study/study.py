@@ -198,8 +198,7 @@ def _find_brokers(
 ) -> BrokerChoice:
     seeds = _seeds(request, plan, stated, variations, has_failures=True)
     _check_size(1, variations, seeds)
-    is_each_rehearsed = len(variations) <= 1 and only_range(variations) is None
-    is_exact = is_each_rehearsed and list(request.backends) == ["sim"]
+    is_exact = only_range(variations) is None and list(request.backends) == ["sim"]
     return request.find_brokers(Rehearsals(request.document, overrides, seeds, is_exact))
 
 
@@ -227,7 +226,8 @@ def plan_study(request: StudyRequest, cases: Cases | None = None) -> Study:
         case = _case(case_plan, request, cases.failures)
         if request.seed is None and not is_sweep:
             case = replace(case, seed_offset=case_plan.scenario.seed - seeds.start)
-        for combination, plan in with_values(request.document, case, case_plan, variations, span):
+        omitted = () if cases.failures is None else cases.failures.omitted_values(case.variant)
+        for combination, plan in with_values(request.document, case, case_plan, variations, span, omitted=omitted):
             for backend in request.backends:
                 _require_backend(request, combination, plan, backend)
                 combinations.append(replace(combination, backend=backend))

@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from fencepost.base.ids import TopicPartition
 from fencepost.lab.argument_text import as_argument
 from fencepost.scenario.language.keys.clients import Client
+from fencepost.scenario.language.planning.failure_own_steps import changes_brokers
 from fencepost.scenario.language.planning.failure_targets import (
     Target,
     first_brokers,
@@ -26,8 +27,15 @@ ACTIVE_CONTROLLER = Target("active-controller", "active-controller")
 
 
 def every_broker(plan: Plan) -> list[Target]:
-    """Return the choice that needs no rehearsal."""
+    """Return the brokers that run from the start."""
     return [by_name(name) for name in first_brokers(plan)]
+
+
+def unrehearsed(plan: Plan) -> list[Target]:
+    """Return the choice for a scenario that cannot be rehearsed. Its own steps may stop or add any broker."""
+    if changes_brokers(plan):
+        return [if_running(broker.name) for broker in plan.cluster.brokers]
+    return every_broker(plan)
 
 
 def any_broker(plan: Plan) -> list[Target]:
@@ -36,8 +44,8 @@ def any_broker(plan: Plan) -> list[Target]:
 
 
 def chosen(targets: Collection[Target], plan: Plan) -> list[Target]:
-    """Return those of some targets that a scenario has, in the order of its cases."""
-    return [target for target in _possible_targets(plan) if target in targets]
+    """Return those of some targets that a scenario has, in the order of its cases. A kind never lacks a case."""
+    return [target for target in _possible_targets(plan) if target in targets] or any_broker(plan)
 
 
 def named_in(cases: Collection[str], plan: Plan) -> list[Target]:

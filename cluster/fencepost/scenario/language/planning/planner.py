@@ -181,11 +181,16 @@ def with_failures(
 
 def _variants_with(cases: Sequence[FailureCase], document: Document) -> Document:
     """Return the cases, and then the scenario's own variants."""
-    generated = {case.name: case.variant for case in cases}
+    require_free_names(cases, document)
     own: Document = document.get("variants", {})
-    if taken := [name for name in own if name in generated and own[name] != generated[name]]:
+    return {case.name: case.variant for case in cases} | own
+
+
+def require_free_names(cases: Sequence[FailureCase], document: Document) -> None:
+    """Raise ScenarioError if one of the scenario's own variants would replace a case."""
+    own = document.get("variants", {})
+    if taken := [case.name for case in cases if case.name in own and own[case.name] != case.variant]:
         raise ScenarioError([f"variants/{name}: a standard failure has this name: choose another" for name in taken])
-    return generated | own
 
 
 def make_all_plans(

@@ -6,6 +6,7 @@ that a case waits for. Each case lasts until it has settled.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import product
@@ -51,6 +52,7 @@ _ALL_LINKS = "brokers -> brokers"
 _REHEARSAL = "rehearsal-of-failures"
 _HARMLESS_FAULT = {"slow": _ALL_LINKS, "latency": "1ms", "for": "1ms", "optional": True}
 """The scenario's own steps may heal the failure, or follow its end."""
+_NAME = re.compile(r"\w[\w.-]*")
 _EVERY_CASE = {"timer-phases": "varied", "overtime": True}
 
 Step = dict[str, Any]
@@ -70,6 +72,8 @@ class FailureCase:
     is_spare: bool = False
     """Whether followers lag behind writers that all have acks=all."""
     verdicts: Mapping[str, str] = field(default_factory=dict)
+    broker: str = ""
+    """The name of its target, if that is one of the chosen brokers."""
 
     @property
     def variant(self) -> Document:
@@ -85,6 +89,8 @@ class Rehearsal(NamedTuple):
     last_us: int
     kinds: Collection[StandardKind]
     """The kinds whose targets it chooses."""
+    checked_names: frozenset[str]
+    """The names in the checks. No other broker, partition or instance can stand in for one of these."""
 
 
 @dataclass(frozen=True)
@@ -99,6 +105,11 @@ class StandardFailures:
     under: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """The kinds of each check that applies only to some."""
     rehearsal: Rehearsal | None = None
+
+    @property
+    def brokers(self) -> set[str]:
+        """The names of the chosen brokers."""
+        return {case.broker for case in self.cases if case.broker}
 
 
 @dataclass(frozen=True)
@@ -119,6 +130,7 @@ class _Failure:
     window: Window | None = None
     racing_member: str = ""
     """A member whose session expires only if the failure comes as its heartbeat is due. The failure waits for that."""
+    broker: str = ""
 
     def within(self, window: Window) -> _Failure:
         """Return the same failure, which waits for a window."""
@@ -287,7 +299,8 @@ class _Generator:
         ]
         patch = self._settling_after(steps) | self._with_only([], {})
         last_us = max(self._at_us, self._lag_us + US_PER_SECOND) + self._jitter_us
-        return Rehearsal(FailureCase(_REHEARSAL, NO_FAILURE, patch), self._at_us, last_us, choosing)
+        names = frozenset(name for check in self._plan.checks for name in _names_in(check))
+        return Rehearsal(FailureCase(_REHEARSAL, NO_FAILURE, patch), self._at_us, last_us, choosing, names)
 
     def _settling_after(self, steps: Sequence[Step]) -> Document:
         """Return the patch that adds some steps, varies their times, and keeps the load until the run has settled."""
@@ -370,14 +383,13 @@ class _Generator:
         of_import = imported_cases.targets(plan, kind)
         match KINDS[kind].victim:
             case "broker":
-                yield from (self._failure_of(kind, target) for target in of_import or self._brokers)
+                for target in of_import or self._brokers:
+                    yield replace(self._failure_of(kind, target), broker=target.name)
             case "disk":
-                for target, (number, path) in product(
-                    of_import or self._brokers, enumerate(plan.cluster.log_dirs.paths, 1)
-                ):
-                    yield _Failure(
-                        f"{target.name}-{number}", self._failure_of(kind, target).action | {"directory": path}
-                    )
+                directories = enumerate(plan.cluster.log_dirs.paths, 1)
+                for target, (number, path) in product(of_import or self._brokers, directories):
+                    action = self._failure_of(kind, target).action | {"directory": path}
+                    yield _Failure(f"{target.name}-{number}", action, broker=target.name)
             case "controller":
                 yield from (self._failure_of(kind, target) for target in of_import or [Target("", "active-controller")])
             case "all-nodes":
@@ -455,7 +467,9 @@ class _Generator:
             notes.append(f"So that no failure falls between two records, {listed(list(sparse))} sent some as it began.")
         is_spare = failure.lags and not self._has_weak_acks(failure)
         verdicts = imported_cases.verdicts(self._plan, kind, checks)
-        return FailureCase(name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare, verdicts)
+        return FailureCase(
+            name, kind, patch, failure.lags, tuple(filter(None, notes)), is_spare, verdicts, failure.broker
+        )
 
     def _allowing_unused_broker(self, failure: _Failure) -> _Failure:
         """Return a failure of connections that may hit nothing, if the clients may do without its broker."""
@@ -582,6 +596,10 @@ def _opening_records(producer: str, records: int, failure_us: int) -> Step:
     """Return the step in which a producer connects to all its leaders. A later connection would not fall silent."""
     change, at = {"client": producer, "rate": f"{records}/s"}, time_text(failure_us - _OPENING_US)
     return {"id": f"opening-records-{producer}", "at": at, "reconfigure": change, "for": "1s"}
+
+
+def _names_in(check: PlannedCheck) -> list[str]:
+    return [check.scope.client] if check.expression is None else _NAME.findall(check.expression.text)
 
 
 def _is_about_records(check: PlannedCheck) -> bool:
