@@ -154,6 +154,20 @@ def test_broker_that_is_down_on_some_seeds_may_be_missed():
     assert "INCONCLUSIVE" not in {run.result.verdict.upper() for run in runs}
 
 
+@pytest.mark.parametrize(
+    ("step", "verdict"),
+    [
+        ({"at": "6s", "stop": "b1"}, "as-expected"),
+        pytest.param(
+            {"at": "6s", "stop": "leader(orders-0)", "timeout": "1s"}, "inconclusive", marks=pytest.mark.extended
+        ),
+    ],
+)
+def test_later_step_may_find_that_the_failure_has_killed_its_broker(step, verdict):
+    plan = make_plan(design(step, replicas=[["b1"]], brokers=3) | {"clients": {}}, "broker-crash-b1")
+    assert run_in_simulation(plan, 1, "", narrated=()).result.verdict == verdict
+
+
 def test_every_broker_is_a_target_if_a_step_waits_for_an_effect_of_the_failure():
     assert targets(design({"when": "failed(shop) > 0", "timeout": "5s", "stop": "b1"})) == ALL
 

@@ -6,11 +6,12 @@ from typing import NamedTuple
 
 from fencepost.base.config.configs import Configs
 from fencepost.lab.faults.actions import FaultAction
-from fencepost.lab.selectors import Name, Selector
+from fencepost.lab.selectors import Name, Pick, Selector, parts_of
 from fencepost.scenario.language.keys.failures import FAILURE_STEP
 from fencepost.scenario.language.planning.plan import Plan, PlannedStep
 
 _PLACEMENT_VERBS = ("add-partitions", "elect", "reassign")
+_HALTING_VERBS = ("kill", "pause", "stop")
 
 
 class TopicSize(NamedTuple):
@@ -32,6 +33,18 @@ def changes_brokers(plan: Plan) -> bool:
     """Whether a step may make brokers differ that are alike at the start."""
     steps = [step for step in plan.steps if step.id != FAILURE_STEP]
     return any(step.verb in _PLACEMENT_VERBS or _node_selectors(plan, step) for step in steps)
+
+
+def later_halts(plan: Plan, failure_us: int) -> list[str]:
+    """Return the steps that may halt a node after a failure, and can miss only if that node is not running."""
+    found = []
+    for step in plan.steps:
+        is_earlier = step.at_us is not None and step.at_us < failure_us and step.every is None
+        if step.verb in _HALTING_VERBS and step.id != FAILURE_STEP and step.when is None and not is_earlier:
+            parts = [part for selector in _node_selectors(plan, step) for part in parts_of(selector)]
+            if parts and all(isinstance(part, Name | Pick) for part in parts):
+                found.append(step.id)
+    return found
 
 
 def topic_size(plan: Plan, name: str | None) -> TopicSize:

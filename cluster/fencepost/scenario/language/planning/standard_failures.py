@@ -27,7 +27,7 @@ from fencepost.scenario.language.planning import failure_windows as windows
 from fencepost.scenario.language.planning import imported_cases
 from fencepost.scenario.language.planning.broker_targets import BrokerChoice
 from fencepost.scenario.language.planning.failure_documents import without_failure, without_under
-from fencepost.scenario.language.planning.failure_own_steps import started_clients, topic_size
+from fencepost.scenario.language.planning.failure_own_steps import later_halts, started_clients, topic_size
 from fencepost.scenario.language.planning.failure_targets import Target, Zone
 from fencepost.scenario.language.planning.failure_windows import Window
 from fencepost.scenario.language.planning.plan import Plan, PlannedCheck
@@ -454,6 +454,8 @@ class _Generator:
             steps += (_opening_records(name, records, at_us) for name, records in sparse.items())
         steps = imported_cases.with_erased_storage(self._plan, steps)
         patch = self._settling_after([*steps, *self._least_duration()]) | failure.changes
+        if KINDS[kind].verb == "kill" and KINDS[kind].victim != "member":  # the failure may take such a step's target
+            patch["steps"] |= {step: {"optional": True} for step in later_halts(self._plan, at_us)}
         name = f"{kind}-{failure.target}".removesuffix("-")
         checks = [check for check in self._checks_under(kind) if _is_about_records(check) or not failure.lags]
         if not failure.lags:
