@@ -11,18 +11,25 @@ from fencepost.scenario.tune.trials import Case, RunSpec, TuneTrial, simulate
 
 ANSWER = ("session.timeout.ms=10000",)
 REBALANCES, WAIT = Figure("rebalances", "billing"), Figure("wait", "shop", "producer")
+UNKNOWN = Amount(0)
 KINDS = {"pause-1": "pause", "pause-2": "pause", "crash-1": "crash"}
 
 
 def effects(figure, values):
     """`values` has each case's value without and with the answer. None stands for a run that did not happen."""
-    trials = {}
+    sides = [], []
     for case, pair in values.items():
-        for settings, value in zip(((), ANSWER), pair, strict=True):
+        for side, settings, value in zip(sides, ((), ANSWER), pair, strict=True):
             if value is not None:
-                run, amount = RunSpec(settings, Case(*case)), value if isinstance(value, Amount) else Amount(value)
-                trials[run] = TuneTrial(run, (), figures={figure: amount})
-    return side_effects(ANSWER, trials, KINDS)
+                amount = value if isinstance(value, Amount) else Amount(value)
+                figures = {} if value is UNKNOWN else {figure: amount}
+                side.append(TuneTrial(RunSpec(settings, Case(*case)), (), figures=figures))
+    return side_effects(*sides, KINDS)
+
+
+def test_rise_in_a_case_that_only_the_answer_has_is_reported():
+    found = effects(REBALANCES, {("pause-1", 1): (0, 0), ("pause-2", 1): (None, 2)})
+    assert found == [SideEffect(REBALANCES, "pause", Amount(0), Amount(2))]
 
 
 def test_rise_in_one_kind_is_reported_although_another_kind_is_worse():
@@ -35,10 +42,10 @@ def test_rise_in_one_kind_is_reported_although_another_kind_is_worse():
     [
         {("pause-1", 1): (2, 0)},
         {("pause-1", 1): (0, 2), ("pause-2", 2): (2, 0)},
-        {("pause-1", 1): (0, 0), ("pause-1", 9): (None, 2)},
-        {("pause-1", 1, True): (0, 2)},
+        {("pause-1", 1): (0, 0), ("pause-1", 9): (UNKNOWN, 2)},
+        {("pause-1", 1): (0, 0), ("crash-1", 1): (None, 2)},
     ],
-    ids=["better", "the same worst value", "a seed that only the answer had", "a lower load"],
+    ids=["better", "the same worst value", "unknown without the answer", "a kind that only the answer has"],
 )
 def test_count_is_not_reported_without_a_higher_worst_value_in_the_same_runs(values):
     assert effects(REBALANCES, values) == []

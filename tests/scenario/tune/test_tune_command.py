@@ -474,6 +474,39 @@ def test_was_names_its_seed_if_a_plain_run_passes(lingering):
 
 
 @pytest.mark.thorough
+@pytest.mark.parametrize("option", ["--seed=100", "--seeds=1"])
+def test_was_is_the_figure_of_a_plain_run_whichever_seeds_confirm_the_answer(lingering, option):
+    output = lingering(lambda linger_s, case: quick(linger_s * (2 if case.seed == 3 else 1)), option)
+    assert "quick 0.3 s 1.8 s ✖" in output and "ithout changes" not in output
+
+
+@pytest.mark.thorough
+def test_plain_run_has_the_written_step_times_and_the_seed_of_each_variant(command, monkeypatch):
+    simulated = set()
+
+    def simulate(document, overrides, run):
+        simulated.add((run.case.variant, run.case.seed, "step-times=varied" in overrides))
+        return TuneTrial(run, quick(0.2))
+
+    monkeypatch.setattr(problem_module, "simulate", simulate)
+    own = "variants: {own: {patch: {seed: 7, steps: [{at: 1s, pause: b1, for: 1s}]}}}\n"
+    assert command(LINGER + "failures: [broker-restart]\n" + own, "--seeds=3").exit_code == 0
+    assert {("own", 7, True), ("own", 8, False), ("own", 9, False)} < simulated
+    assert all(is_varied for variant, _, is_varied in simulated if variant != "own")
+
+
+@pytest.mark.thorough
+def test_made_worse_has_the_figures_of_plain_runs(lingering):
+    def failed_sends(linger_s, case):
+        return {Figure("failed", "shop"): Amount(case.seed * (10 if linger_s < 0.9 else 1) if case.variant else 0)}
+
+    def checks(linger_s, case):
+        return quick(linger_s if case[:2] == ("broker-restart", 5) else 0.2)
+
+    assert "failed sends of shop 3 30 broker-restart" in lingering(checks, figures=failed_sends)
+
+
+@pytest.mark.thorough
 def test_search_without_an_answer_names_the_seed_of_its_figures(lingering):
     assert "some cases ran only on seed 1," in lingering(lambda *_: quick(1))
 
@@ -597,3 +630,21 @@ def test_shortened_delivery_timeout_is_restored_before_the_brokers_change(librar
     trial = TuneTrial(RunSpec((), Case(None, 1)), (Checked("sent", passes=False, harms=("failed",)),), configs, configs)
     moves = Problem(read_document(text)).moves(trial)
     assert [next(move.setting.assignments(move.value)) for move in moves if move.rank == CURE] == cures
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("is_endless", "skipped", "is_tried"), [(True, 1, True), (True, 0, False), (False, 1, False)])
+def test_chain_without_an_end_gets_the_remedies_of_the_record_that_went_missing(is_endless, skipped, is_tried):
+    text = """
+    lab: v2
+    name: pipeline
+    cluster: {topics: {raw: {}, clean: {}}}
+    clients:
+      shop: {produce: raw}
+      etl: {consume: raw, to: clean, group: etl, library: librdkafka}
+      sink: {consume: clean, group: sink}
+    """
+    chain = Checked("chain", False, Margin(48, 25, "s", is_endless=is_endless))
+    trial = TuneTrial(RunSpec((), Case(None, 1)), (chain,), figures={Figure("skipped", "etl"): Amount(skipped)})
+    moves = [next(move.setting.assignments(move.value)) for move in Problem(read_document(text)).moves(trial)]
+    assert ("etl/commit=after" in moves) == is_tried and "session.timeout.ms=6000" in moves

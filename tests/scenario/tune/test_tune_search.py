@@ -11,7 +11,7 @@ from fencepost.scenario.study.ranges.values import parse_range
 from fencepost.scenario.tune.probing import CheckName
 from fencepost.scenario.tune.search import STAGES, Fact, next_step
 from fencepost.scenario.tune.settings import FURTHER, LEAST, Choice, Move, Number, assignments_of
-from fencepost.scenario.tune.trials import REJECTED, Checked, TuneTrial
+from fencepost.scenario.tune.trials import REJECTED, Case, Checked, TuneTrial
 
 
 def number(name, own, span):
@@ -53,6 +53,9 @@ class Model:
     def added_failures(self, assignments):
         return {}
 
+    def plain_cases_of(self, variant):
+        return [Case(variant, seed) for seed in self.plain_seeds]
+
     def checks(self, assignments, case):
         values = {"idempotence": 0} | {each.key: int(each.own) for each in (SESSION, BROKER, DECOY)}
         values |= {name: int(value) for name, value in (text.split("=") for text in assignments)}
@@ -64,6 +67,8 @@ class Model:
             for run in order(step.runs):
                 assert run not in self.trials
                 self.trials[run] = TuneTrial(run, self.checks(*run))
+            for run in {later for each in step.runs for later in step.needless_after(self.trials[each])}:
+                del self.trials[run]
         return step.finding
 
 
@@ -322,7 +327,8 @@ def test_predicted_change_is_tried_where_it_was_predicted_and_spares_the_extreme
 
 
 def window_runs(model):
-    return [run for step in model.steps if step.stage == "measuring the windows" for run in step.runs]
+    requested = {run for step in model.steps if step.stage == "measuring the windows" for run in step.runs}
+    return [run for run in model.trials if run in requested]
 
 
 def test_mildest_of_two_predicted_changes_is_recommended():
@@ -458,7 +464,7 @@ def test_edge_that_fails_in_a_tight_case_wastes_no_plain_run():
     model = many_targets(10, follower=follower)
     window = model.solve().windows[SESSION]
     at_failed_edges = Counter(run.assignments for run in window_runs(model) if run.assignments > ("session=27",))
-    assert window.high < 27000 and max(at_failed_edges.values()) <= 10
+    assert window.high < 27000 and max(at_failed_edges.values()) <= 8
 
 
 def test_finding_says_why_each_candidate_was_dropped():
@@ -469,6 +475,58 @@ def test_finding_says_why_each_candidate_was_dropped():
     (dropped,) = finding.dropped
     assert (dropped.checks, dropped.variant, dropped.seed) == (("reads",), "crash", 17)
     assert dropped.settings != assignments_of(finding.configuration)
+
+
+def test_confirmation_ends_at_the_first_failure():
+    def reads(session, seed, **_):
+        return [under("reads", session * (2 if seed in (11, 17) else 1), 30000)]
+
+    model = Model([SESSION], crash=reads)
+    (dropped,) = model.solve().dropped
+    assert max(run.case.seed for run in model.trials if run.assignments == dropped.settings) == dropped.seed == 11
+
+
+def test_confirmation_on_other_seeds_includes_a_plain_run():
+    model = Model(
+        [SESSION], crash=lambda session, seed, **_: [under("reads", session * (2 if seed == 1 else 1), 30000)]
+    )
+    model.seeds = range(101, 121)
+    finding = model.solve()
+    assert values(finding)["session"] <= finding.windows[SESSION].high < 15000
+
+
+@pytest.mark.parametrize(
+    ("margin", "is_brief"),
+    [
+        (Margin(3, 4), False),
+        (Margin(1, 4), True),
+        (Margin(0, 0), True),
+        (Margin(110, 100, bound="lower"), False),
+        (Margin(110, 0, bound="lower"), True),
+        (Margin(3, 3, bound="exact"), True),
+    ],
+)
+def test_failure_with_short_waits_gets_every_seed_if_a_count_is_near_its_limit(margin, is_brief):
+    model = standard_failures(pause=lambda **_: [under("reads", 1000, 20000), Checked("count", True, margin)])
+    assert bool(model.solve().brief_kinds) == is_brief
+
+
+def test_prediction_does_not_take_back_a_setting_that_has_gone_further():
+    def zone(session, broker, **_):
+        return [under("reads", session, 30000), under("writes", broker, 5000)]
+
+    model = Model(crash=lambda session, **_: [under("reads", 2 * session, 30000)], zone=zone)
+    needed = {"crash": 12000, "zone": 25000}
+    model.moves = lambda trial: [
+        Move(SESSION, Decimal(needed[trial.run.case.variant]), LEAST),
+        Move(BROKER, BROKER.span.low),
+    ]
+    assert model.solve().kind == "confirmed"
+    repairing = [run for step in model.steps if step.stage == "trying settings" for run in step.runs]
+    assert {run.assignments for run in repairing if run.case.variant == "crash"} <= {
+        ("session=12000",),
+        ("broker=1000", "session=12000"),
+    }
 
 
 def test_other_target_of_a_failing_kind_gets_its_late_seeds_before_other_kinds():

@@ -96,28 +96,36 @@ class Candidates:
             yield move._replace(is_risky=is_of_session and move.value < max(sessions_ms, default=0))
 
     def _moves_for(self, plan: Plan, trial: TuneTrial) -> Iterator[Move]:
-        harms = {harm for check in trial.failures for harm in check.harms}
-        of_records = harms.difference(_WAITS)
-        if harms != of_records or not harms:
-            harms |= {"wait", "check"}
-        standard = [remedy for remedy, _ in remedies(plan, harms, trial.links) if remedy.origin == "standard"]
-        for remedy in standard:
-            is_main = not of_records.isdisjoint(remedy.harms) and "wait" not in remedy.harms
-            rank = MAIN if is_main else STRUCTURAL
-            yield from self._of_remedy(plan, remedy, CURE if remedy.removes_cause else rank)
+        """The last two sources use the ranges that the first two have found."""
+        yield from self._of_standard_remedies(plan, trial.harms, trial.links)
+        yield from self._of_named_configs(plan, trial)
+        if "failed" in trial.harms:
+            yield from self._of_shortened_delivery(plan, trial)
+        yield from self._of_predictions(plan, trial)
+
+    def _of_standard_remedies(self, plan: Plan, harms: set[str], links: frozenset[str]) -> Iterator[Move]:
+        harms_to_records = harms.difference(_WAITS)
+        may_be_about_waits = not harms or not harms.isdisjoint(_WAITS)
+        for remedy, _ in remedies(plan, harms | {"wait", "check"} if may_be_about_waits else harms, links):
+            if remedy.origin == "standard":
+                yield from self._of_remedy(plan, remedy, _rank_of(remedy, harms_to_records))
+
+    def _of_named_configs(self, plan: Plan, trial: TuneTrial) -> Iterator[Move]:
+        """Yield the moves of the configs that the run's accounts name."""
         only_waits_fail = all(check.waited_too_long for check in trial.failures)
         for config in (*trial.main_configs, *trial.configs):
             if not (paths := _paths_of(plan, config)):
                 continue
-            own, is_main = Decimal(config.value), config in trial.main_configs
             if java_name(config.name) == "retries":
                 yield from self._of_retries(plan, paths)
-            else:
-                for move in self._of_number(plan, paths, own, is_main=is_main):
-                    is_unlikely = only_waits_fail and config.name.endswith(".ms") and move.value > own
-                    yield move._replace(rank=FURTHER) if is_unlikely else move
-        if "failed" in harms:
-            yield from self._of_shortened_delivery(plan, trial)
+                continue
+            own = Decimal(config.value)
+            for move in self._of_number(plan, paths, own, is_main=config in trial.main_configs):
+                lengthens_timer = config.name.endswith(".ms") and move.value > own
+                yield move._replace(rank=FURTHER) if only_waits_fail and lengthens_timer else move
+
+    def _of_predictions(self, plan: Plan, trial: TuneTrial) -> Iterator[Move]:
+        """Yield the value with which each timer should bring a wait within its limit, rounded to two digits."""
         for config, share in trial.needed_shares:
             if number := self._numbers.get(_paths_of(plan, config)):
                 value = Decimal(f"{float(config.value) * share:.2g}") // 1
@@ -261,6 +269,13 @@ class Candidates:
         return not is_weaker and not any(delays_discovery(*pair) or added_conflicts(*pair) for pair in pairs)
 
 
+def _rank_of(remedy: Remedy, harms_to_records: set[str]) -> int:
+    if remedy.removes_cause:
+        return CURE
+    protects_records = not harms_to_records.isdisjoint(remedy.harms) and "wait" not in remedy.harms
+    return MAIN if protects_records else STRUCTURAL
+
+
 def _own_text(plan: Plan, path: Path) -> str:
     """Return the scenario's value of a setting, or an empty string if that is not known."""
     if path[0] == "clients" and path[1] not in plan.stated_clients:
@@ -326,11 +341,13 @@ def _ends(plan: Plan, path: Path, own: Decimal, usual: Decimal) -> tuple[Decimal
     if not key.endswith(".ms"):
         low = Decimal(1) if key == "max.poll.records" else max(Decimal(1), own // _FACTOR)
         return min(low, own), max(own, Decimal(1)) * _FACTOR
-    low = min(own, max(Decimal(1), min(own // _FACTOR, Decimal(_TIMER_FLOOR_MS))))
-    if is_timeout(java_name(key)) or key.endswith(_BROKER_TOLERANCES):
+    floor_ms = Decimal(_TIMER_FLOOR_MS)
+    is_tolerance = is_timeout(java_name(key)) or key.endswith(_BROKER_TOLERANCES)
+    if is_tolerance:
         twice_the_run_ms = Decimal(2 * plan.scenario.duration // 1000)
-        return min(max(low, Decimal(_TIMER_FLOOR_MS)), own // 2), max(own * 4, twice_the_run_ms)
-    return low, own
+        return min(floor_ms, own // 2), max(own * 4, twice_the_run_ms)
+    shortest_ms = max(Decimal(1), min(own // _FACTOR, floor_ms))
+    return min(shortest_ms, own), own
 
 
 def _legal_part(span: ValueRange, plan: Plan, paths: Sequence[Path], *, with_companions: bool = True) -> ValueRange:

@@ -28,8 +28,7 @@ def checks_needing_instances(trials: Trials) -> list[str]:
 
 def shortage_of(trial: TuneTrial) -> Shortage | None:
     """Return what a run lacks, if a wait has no end because a reader gets more records than it can process."""
-    has_endless_wait = any(check.margin and check.margin.is_endless for check in trial.failures)
-    if not has_endless_wait:
+    if not trial.has_endless_wait:
         return None
     if "hot-partition" in trial.links:
         return "partitions"

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import isclose
 from typing import Protocol
 
-from fencepost.scenario.tune.probing import Probe, cases_of
+from fencepost.scenario.tune.probing import Probe
 from fencepost.scenario.tune.repair import Advisor
 from fencepost.scenario.tune.settings import Assignments, Configuration, assignments_of
 from fencepost.scenario.tune.trials import Case, TuneTrial
@@ -18,8 +18,6 @@ class SearchSpace(Advisor, Protocol):
     """What the search knows of a scenario."""
 
     seeds: Sequence[int]
-    plain_seeds: Sequence[int]
-    """Those that `fencepost run` uses by default."""
     variants: Sequence[str | None]
     failure_kinds: Mapping[str | None, str]
     """The kind of each variant that is a standard failure."""
@@ -30,6 +28,9 @@ class SearchSpace(Advisor, Protocol):
     def added_failures(self, assignments: Assignments) -> Mapping[str | None, str]:
         """Return the kind of each standard failure that is a variant only with some settings."""
 
+    def plain_cases_of(self, variant: str | None) -> Sequence[Case]:
+        """Return the cases in which `fencepost run` tries a variant by default."""
+
 
 def plain_cases(space: SearchSpace, configuration: Configuration) -> list[Case]:
     """Return the cases of a *plain run*: all that `fencepost run` tries by default with a configuration.
@@ -37,7 +38,8 @@ def plain_cases(space: SearchSpace, configuration: Configuration) -> list[Case]:
     With standard failures, that omits the run without any.
     """
     variants = [each for each in space.variants if each is not None or not space.failure_kinds]
-    return cases_of([*variants, *space.added_failures(assignments_of(configuration))], space.plain_seeds)
+    variants += space.added_failures(assignments_of(configuration))
+    return [case for variant in variants for case in space.plain_cases_of(variant)]
 
 
 class WorkingCases:

@@ -5,10 +5,11 @@ A failure wastes all runs before it. So the runs come in *passes*, and those tha
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from operator import attrgetter
+from typing import NamedTuple
 
-from fencepost.scenario.tune.cases import SearchSpace
+from fencepost.scenario.tune.cases import SearchSpace, plain_cases
 from fencepost.scenario.tune.probing import EARLY_SEEDS, Probe, cases_of
 from fencepost.scenario.tune.settings import Configuration, assignments_of
 from fencepost.scenario.tune.trials import Case, TuneTrial
@@ -17,6 +18,14 @@ BRIEF_SEEDS = 3
 """They confirm a kind of standard failure whose waits stay below half of their limits."""
 
 _Variants = list[str | None]
+
+
+class Representatives(NamedTuple):
+    """The tightest case of each variant or kind of failure that the search did not need."""
+
+    close: Sequence[Case]
+    """Those that are near a limit, with the candidate or without it."""
+    distant: Sequence[Case]
 
 
 class Confirmation:
@@ -28,28 +37,23 @@ class Confirmation:
         self._kinds = {**space.failure_kinds, **self._added}
 
     def first_failures(self) -> list[TuneTrial]:
-        """Return the trials that fail in the first pass that has any, the worst first. None fail if it is confirmed."""
+        """Return the trials that fail first, the worst first. There are none if the candidate is confirmed."""
         for cases in self._passes():
-            if failed := self._probe.failed(self._candidate, cases):
-                return failed
+            if failure := self._probe.first_failure(self._candidate, cases):
+                return [failure]
         return []
 
     def _passes(self) -> Iterator[list[Case]]:
-        """Each pass may assume that those before it had no failure. The last two define a confirmation."""
-        every_seed = len(self._space.seeds)
-        passes: Sequence[tuple[Callable[[], _Variants], int]] = (
-            (self._suspect, 1),
-            (self._suspect, BRIEF_SEEDS),
-            (self._tight_suspects, EARLY_SEEDS),
-            (self._failing_or_untried_as_written, 1),
-            (self._all, 1),
-            (self._tight_suspects_and_their_kinds, every_seed),
-            (self._all, BRIEF_SEEDS),
-            (self._near_limits, EARLY_SEEDS),
-            (self._near_limits, every_seed),
-        )
-        for variants, seed_count in passes:
-            yield cases_of(variants(), self._space.seeds[:seed_count])
+        """Each pass may assume that those before it had no failure. The last three define a confirmation."""
+        seeds = self._space.seeds
+        yield cases_of(self._suspect(), seeds[:BRIEF_SEEDS])
+        yield cases_of(self._tight_suspects(), seeds[:EARLY_SEEDS])
+        yield cases_of(self._failing_or_untried_as_written(), seeds[:1])
+        yield cases_of(self._all(), seeds[:1])
+        yield cases_of(self._tight_suspects_and_their_kinds(), seeds)
+        yield cases_of(self._all(), seeds[:BRIEF_SEEDS])
+        yield plain_cases(self._space, self._candidate)
+        yield cases_of(self._near_limits(), seeds)
 
     def _all(self) -> _Variants:
         """Those of the scenario as written, and the standard failures that only the candidate has."""
@@ -87,8 +91,8 @@ class Confirmation:
         return [each for each in self._needed() if self._kinds.get(each) not in brief_kinds]
 
     def _tight(self, variants: _Variants) -> _Variants:
-        """Return those whose waits are not known to be short."""
-        tight = {trial.run.case.variant for trial in self._brief_trials(variants) if not trial.has_short_waits}
+        """Return those that are not known to be far from their limits."""
+        tight = {trial.run.case.variant for trial in self._brief_trials(variants) if not trial.is_far_from_limits}
         return [each for each in variants if each in tight]
 
     def _brief_trials(self, variants: _Variants) -> list[TuneTrial]:
@@ -100,19 +104,16 @@ class Confirmation:
         near = [*self._tight(list(self._kinds)), *failed_late]
         return set(self._kinds.values()) - {self._kinds.get(variant) for variant in near}
 
-    def representatives(self) -> tuple[list[Case], list[Case]]:
-        """Return the tightest run of each variant or kind of failure that the search did not need.
-
-        The first list has those that are close to a limit, as written or now. The second has the others.
-        """
-
-        def group_of(variant: str | None) -> str | None:
-            return self._kinds.get(variant, variant)
-
-        searched = {group_of(case.variant) for case in self._searched}
-        trials = sorted(self._brief_trials(self._needed()), key=attrgetter("wait_share"))
-        tightest = {group_of(trial.run.case.variant): trial.run.case for trial in trials}
+    def representatives(self) -> Representatives:
+        """Return the cases that may limit a window, besides those of the search."""
+        loosest_first = sorted(self._brief_trials(self._needed()), key=attrgetter("limit_share"))
+        tightest = {self._group_of(trial.run.case.variant): trial.run.case for trial in loosest_first}
+        searched = {self._group_of(case.variant) for case in self._searched}
         others = [case for group, case in tightest.items() if group not in searched]
-        far_kinds = self.brief_kinds() - set(map(group_of, self._failing_as_written()))
+        far_kinds = self.brief_kinds() - set(map(self._group_of, self._failing_as_written()))
         distant = [case for case in others if self._kinds.get(case.variant) in far_kinds]
-        return [case for case in others if case not in distant], distant
+        return Representatives([case for case in others if case not in distant], distant)
+
+    def _group_of(self, variant: str | None) -> str | None:
+        """Return the kind of a standard failure, or else the variant itself."""
+        return self._kinds.get(variant, variant)

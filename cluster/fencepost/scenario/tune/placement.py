@@ -51,12 +51,15 @@ class Placement:
         """Keep a value that an account predicted, if it is neither at the edge of its window nor far from it."""
         setting, reason = axis.setting, self._reasons.get(axis.setting)
         if reason is not None and reason.move == Move(setting, axis.value, LEAST):
-            nearby, siblings = _moved_back(axis, _ROOM), siblings_of(reason.case, self._seeds)
-            probes = (nearby, [reason.case, *siblings]), (_moved_back(axis, _FAR), [reason.case])
-            is_at_edge, is_near_edge = in_parallel(lambda probe: bool(axis.failed(*probe)), probes)
-            if is_at_edge:
+            nearby, far = _moved_back(axis, _ROOM), _moved_back(axis, _FAR)
+            on_several_seeds = [reason.case, *siblings_of(reason.case, self._seeds)]
+            fails_nearby, fails_far_away = in_parallel(
+                lambda value_and_cases: axis.failed(*value_and_cases),
+                [(nearby, on_several_seeds), (far, [reason.case])],
+            )
+            if fails_nearby:
                 return self._centered(axis, nearby)
-            if is_near_edge:
+            if fails_far_away:
                 return axis.configuration
         return self._centered(axis, setting.origin(axis.value))
 

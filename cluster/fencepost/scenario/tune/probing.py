@@ -42,22 +42,25 @@ class Edge(NamedTuple):
 
 
 class MissingTrialsError(Exception):
-    """The search continues when it has the trials of `runs`."""
+    """The search continues when it has the trials of `runs`. Each `series` among them may end at its first failure."""
 
-    def __init__(self, runs: Iterable[RunSpec]) -> None:
-        self.runs = list(dict.fromkeys(runs))
+    def __init__(self, runs: Iterable[RunSpec], series: Sequence[Sequence[RunSpec]] = ()) -> None:
+        self.runs, self.series = list(dict.fromkeys(runs)), series
 
 
 def in_parallel(function: Callable[[_Item], _Result], items: Iterable[_Item]) -> list[_Result]:
     """Call a function with each item, and request the trials that all calls lack in one round."""
-    results, missing = [], []
+    results: list[_Result] = []
+    missing: list[RunSpec] = []
+    series: list[Sequence[RunSpec]] = []
     for item in items:
         try:
             results.append(function(item))
         except MissingTrialsError as error:
             missing += error.runs
+            series += error.series
     if missing:
-        raise MissingTrialsError(missing)
+        raise MissingTrialsError(missing, series)
     return results
 
 
@@ -99,6 +102,21 @@ class Probe:
         """Return the trials that fail, the worst first."""
         failed = [trial for trial in self.trials(configuration, cases) if trial.failures]
         return sorted(failed, key=lambda trial: -max(check.penalty for check in trial.failures))
+
+    def first_failure(self, configuration: Configuration, cases: Iterable[Case]) -> TuneTrial | None:
+        """Return the trial of the first case that fails. The cases after it need not run."""
+        assignments = assignments_of(configuration)
+        missing = []
+        for run in (RunSpec(assignments, case) for case in cases):
+            if run not in self._trials:
+                missing.append(run)
+            elif self._trials[run].failures:
+                if not missing:
+                    return self._trials[run]
+                break
+        if missing:
+            raise MissingTrialsError(missing, [missing])
+        return None
 
     def penalties(self, configuration: Configuration, cases: Iterable[Case]) -> Penalties:
         """Return the checks that fail in some cases."""

@@ -24,7 +24,7 @@ from fencepost.scenario.tune.candidates import Candidates
 from fencepost.scenario.tune.probing import Trials
 from fencepost.scenario.tune.search import Step, next_step
 from fencepost.scenario.tune.settings import STRUCTURAL, Assignments, Move, Number, key_of
-from fencepost.scenario.tune.trials import RunSpec, TuneTrial, simulate
+from fencepost.scenario.tune.trials import Case, RunSpec, TuneTrial, simulate
 from fencepost.scenario.why.roles import missed_roles
 from fencepost.scenario.why.screening import lower_load
 
@@ -46,12 +46,11 @@ class Problem:
         first_seed: int | None = None,
         seed_count: int | None = None,
     ) -> None:
-        self.document, self.overrides, self.variations = document, overrides, variations
+        self.document, self.variations = document, variations
         self.cures_stated_failure = any(map(describes_failure, make_all_plans(document, overrides, any_broker)))
         """Whether the scenario expects a check to be violated. That check must hold too, as with `what-if`."""
-        if self.cures_stated_failure:
-            self.overrides = (*overrides, f"{WHAT_IF}=true")
-        self.overrides = (*self.overrides, _VARIED_TIMES)
+        self._plain_overrides = (*overrides, f"{WHAT_IF}=true") if self.cures_stated_failure else overrides
+        self.overrides = (*self._plain_overrides, _VARIED_TIMES)
         self._brokers_with = cache(self._used_brokers)
         self.plans = make_all_plans(document, self.overrides, self._brokers_with(()))
         for plan in self.plans:
@@ -66,7 +65,7 @@ class Problem:
         }
         self.under = standard_failures(document, self.overrides).under
         """The kinds of failure of each check that applies only to some."""
-        self.plain_seeds: Sequence[int] = self.seeds[: FAILURE_SEEDS if self.failure_kinds else 1]
+        self.plain_seed_count = FAILURE_SEEDS if self.failure_kinds else 1
         is_base_quiet = any(plan.steps for plan in self.plans) and not self.plans[0].steps
         adds_no_check = bool(self.failure_kinds) or not self.plans[0].checks
         self.redundant_variants: Collection[str | None] = [None] if is_base_quiet and adds_no_check else []
@@ -87,6 +86,18 @@ class Problem:
         own = (variant for variant in self.variants if variant not in self.failure_kinds)
         return [make_plan(self.document, variant, (*self.overrides, *assignments)) for variant in own]
 
+    def plain_cases_of(self, variant: str | None) -> Sequence[Case]:
+        """Return the cases in which `fencepost run` tries a variant by default, whichever seeds the search has."""
+        plan = self._plan_like(variant)
+        own_seed, moves_steps = plan.scenario.seed, bool(plan.steps) and not plan.scenario.step_jitter
+        seeds = range(own_seed, own_seed + self.plain_seed_count)
+        return [Case(variant, seed, keeps_step_times=moves_steps and seed != own_seed) for seed in seeds]
+
+    def _plan_like(self, variant: str | None) -> Plan:
+        """Return a variant's plan. For a standard failure that only other settings have, return that of another."""
+        known = variant if variant in self.variants else next(iter(self.failure_kinds), None)
+        return self.plans[self.variants.index(known)]
+
     def added_failures(self, assignments: Assignments) -> Mapping[str | None, str]:
         """Return the kind of each standard failure that only some settings have, as when a topic gains followers."""
         return {name: kind for name, kind in self._failures_with(assignments).items() if name not in self.variants}
@@ -106,10 +117,10 @@ class Problem:
 
     def _lacks_case(self, run: RunSpec) -> bool:
         """Whether a run is of a standard failure that only other settings have."""
+        if run.case.variant in self.variants:
+            return False
         try:
-            return run.case.variant not in self.variants and run.case.variant not in self._failures_with(
-                run.assignments
-            )
+            return run.case.variant not in self._failures_with(run.assignments)
         except ScenarioError:  # its trial reports the rejection
             return False
 
@@ -138,10 +149,17 @@ class Problem:
             if not step.runs:
                 return
             trials |= {run: TuneTrial(run, ()) for run in step.runs if self._lacks_case(run)}
-            calls = [(self.document, self.overrides, run) for run in step.runs if run not in trials]
-            for trial in pool.map_unordered(simulate, calls):
+            needless: set[RunSpec] = set()
+            wanted = (run for run in step.runs if run not in trials and run not in needless)  # the pool reads lazily
+            for trial in pool.map_unordered(simulate, map(self._arguments, wanted)):
                 trials[trial.run] = trial
+                needless.update(step.needless_after(trial))
                 yield step, trials
+            for run in needless:  # the answer must not depend on which of them had already started
+                trials.pop(run, None)
+
+    def _arguments(self, run: RunSpec) -> tuple[Document, Assignments, RunSpec]:
+        return self.document, self._plain_overrides if run.case.keeps_step_times else self.overrides, run
 
     def _check_variations(self) -> None:
         if (total := sum(len(variation.values) for variation in self.variations)) > COMBINATIONS_MAX:

@@ -179,7 +179,7 @@ class Repair:
             gains = in_parallel(lambda pair: self._gain(configuration, [pair[0]], pair[1]), of_rank)
             helpful = [(gain, move, trial) for gain, (move, trial) in zip(gains, of_rank, strict=True) if gain]
             for _, move, trial in sorted(helpful, key=lambda each: (-each[0], _severity(each[1]))):
-                if not self._probe.failed(moved, [trial.run.case]):
+                if _is_superseded(move, moved, configuration) or not self._probe.failed(moved, [trial.run.case]):
                     continue
                 further = self._without_breaking(moved, move)
                 if _helps(self._penalties(moved), self._penalties(further)):
@@ -249,6 +249,13 @@ class Repair:
 def _severity(move: Move) -> float:
     """Of the predicted moves that gain as much, the mildest comes first."""
     return move.setting.distance(move.value) if move.rank == LEAST and isinstance(move.setting, Number) else 0
+
+
+def _is_superseded(move: Move, moved: Configuration, before: Configuration) -> bool:
+    """Whether a setting has just gone further than a prediction for it, which would only take it back."""
+    setting = move.setting
+    has_just_moved = setting in moved and moved[setting] != before.get(setting)
+    return move.rank == LEAST and has_just_moved and moved[setting] <= move.value
 
 
 def _is_lowering(configuration: Configuration, move: Move) -> bool:

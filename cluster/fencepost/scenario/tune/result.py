@@ -23,7 +23,7 @@ from fencepost.scenario.tune.capacity import Shortage, checks_needing_instances,
 from fencepost.scenario.tune.cases import plain_cases
 from fencepost.scenario.tune.confirmation import BRIEF_SEEDS
 from fencepost.scenario.tune.finding import Conflict, DroppedCandidate, Finding, RiskyFix, Side
-from fencepost.scenario.tune.probing import CheckName, Trials, penalties_of
+from fencepost.scenario.tune.probing import CheckName, Probe, Trials, penalties_of
 from fencepost.scenario.tune.problem import Problem
 from fencepost.scenario.tune.settings import (
     Choice,
@@ -150,7 +150,7 @@ class TuneResult:
     stated_checks: int
     """The number of checks in the scenario and its own variants."""
     partial_baseline_seed: int | None
-    """The seed on which every variant ran without changes, if the other seeds of a plain run did not."""
+    """The seed on which every variant ran without changes, if the search ended before it had all of a plain run."""
     conflict: TunedConflict | None
     unmoved: tuple[TunedCheck, ...]
     account: tuple[str, ...]
@@ -219,8 +219,7 @@ class TuneResult:
 def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = "") -> TuneResult:
     """Return the answer so far."""
     configuration, settings = finding.configuration, assignments_of(finding.configuration)
-    after, checks = _trials_with(configuration, trials), _checks(problem, configuration, trials)
-    failed = [trial for trial in after for name in finding.unmoved[:1] if name in penalties_of([trial])]
+    checks, unmoved = _checks(problem, configuration, trials), _unmoved_trial(finding, trials)
     has_plain_baseline = all(RunSpec((), case) in trials for case in plain_cases(problem, {}))
     pairs = zip(problem.plans_with(()), problem.plans_with(settings), strict=True)
     tried = {assignment.partition("=")[0] for run in trials for assignment in run.assignments}
@@ -235,15 +234,15 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         edits=edits_for(problem.plans[0], settings) if is_confirmed else (),
         companions=tuple(dict.fromkeys(_companions(finding))),
         checks=tuple(checks.values()),
-        side_effects=tuple(side_effects(settings, trials, problem.failure_kinds)) if is_confirmed else (),
+        side_effects=_side_effects(problem, configuration, trials) if is_confirmed and has_plain_baseline else (),
         stated_checks=len({check.id for plan in problem.plans for check in plan.scenario.expect}),
         partial_baseline_seed=None if has_plain_baseline else problem.seeds[0],
         conflict=finding.conflict and _conflict(finding.conflict, configuration, trials),
         unmoved=tuple(checks[name] for name in finding.unmoved),
-        account=failed[0].account if failed else (),
-        unmoved_seed=failed[0].run.case.seed if failed else None,
-        cause=failed[0].cause if failed else "",
-        shortage=shortage_of(failed[0]) if failed else None,
+        account=unmoved.account if unmoved else (),
+        unmoved_seed=unmoved.run.case.seed if unmoved else None,
+        cause=unmoved.cause if unmoved else "",
+        shortage=shortage_of(unmoved) if unmoved else None,
         needing_instances=tuple(checks_needing_instances(trials)) if adds_instances else (),
         tried=tuple(sorted(tried)),
         dropped_candidates=tuple(finding.dropped),
@@ -262,13 +261,33 @@ def result_of(problem: Problem, finding: Finding, trials: Trials, file: str = ""
         brief_seeds=BRIEF_SEEDS,
         seeds=len(problem.seeds),
         anchors=tuple(dict.fromkeys(_anchors(problem))),
-        plain_seeds=len(problem.plain_seeds),
+        plain_seeds=problem.plain_seed_count,
         window_seeds=min(WINDOW_SEEDS, len(problem.seeds)),
         lacks_windows=is_confirmed and changes_number and not finding.windows,
         is_screened=any(case.is_screened for case in finding.cases),
         runs=len(trials),
         command=file and _command(problem, file, settings),
     )
+
+
+def _unmoved_trial(finding: Finding, trials: Trials) -> TuneTrial | None:
+    """Return the first trial of the best configuration in which the first unmoved check fails."""
+    if not finding.unmoved:
+        return None
+    of_best = _trials_with(finding.configuration, trials)
+    return next((trial for trial in of_best if finding.unmoved[0] in penalties_of([trial])), None)
+
+
+def _side_effects(problem: Problem, configuration: Configuration, trials: Trials) -> tuple[SideEffect, ...]:
+    """Besides the plain runs, the run without a failure counts, because a failure can hide an everyday cost."""
+    as_written: Configuration = {}
+    without_failure = [Case(None, problem.seeds[0])] if problem.failure_kinds else []
+    before, after = (
+        Probe(trials).trials(each, [*plain_cases(problem, each), *without_failure])
+        for each in (as_written, configuration)
+    )
+    kinds = {**problem.failure_kinds, **problem.added_failures(assignments_of(configuration))}
+    return tuple(side_effects(before, after, kinds))
 
 
 def _checks(problem: Problem, configuration: Configuration, trials: Trials) -> dict[CheckName, TunedCheck]:
@@ -355,19 +374,21 @@ def _change(setting: Setting, finding: Finding, trials: Trials) -> TunedSetting:
     was = "" if setting.own is None else _text(setting, setting.own)
     if (window := finding.windows.get(setting)) is None:
         return TunedSetting(_name(setting), was, _text(setting, value), trade_off=cost)
-
-    def broken_at(edge: Decimal | None) -> tuple[str, ...]:
-        assignments = None if edge is None else assignments_of(changed(finding.configuration, setting, edge))
-        at_edge = (trial for run, trial in trials.items() if run.assignments == assignments)
-        failures = [check for trial in at_edge for check in trial.failures]
-        decided = [check for check in failures if not check.is_unknown]
-        return tuple(sorted({check.id for check in decided or failures}))
-
-    too_low, too_high = broken_at(window.below), broken_at(window.above)
+    too_low, too_high = (
+        () if beyond is None else _broken_checks(changed(finding.configuration, setting, beyond), trials)
+        for beyond in (window.below, window.above)
+    )
     is_cost_shown = too_low if setting.own is not None and value < setting.own else too_high
-    texts = (_text(setting, number) for number in (value, window.low, window.high))
-    value_text, low, high = texts
+    value_text, low, high = (_text(setting, number) for number in (value, window.low, window.high))
     return TunedSetting(_name(setting), was, value_text, low, high, too_low, too_high, "" if is_cost_shown else cost)
+
+
+def _broken_checks(configuration: Configuration, trials: Trials) -> tuple[str, ...]:
+    """Return the checks that a configuration violated, or if there are none, those that it left undecided."""
+    assignments = assignments_of(configuration)
+    failures = [check for run, trial in trials.items() if run.assignments == assignments for check in trial.failures]
+    decided = [check for check in failures if not check.is_unknown]
+    return tuple(sorted({check.id for check in decided or failures}))
 
 
 def _companions(finding: Finding) -> Iterator[Companions]:

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from fencepost.scenario.study.ranges.search import PROBE_SEEDS
 from fencepost.scenario.tune import diagnosis
 from fencepost.scenario.tune.cases import SearchSpace, WorkingCases, plain_cases
-from fencepost.scenario.tune.confirmation import Confirmation
+from fencepost.scenario.tune.confirmation import Confirmation, Representatives
 from fencepost.scenario.tune.finding import DroppedCandidate, Finding
 from fencepost.scenario.tune.placement import Placement
 from fencepost.scenario.tune.probing import MissingTrialsError, Probe, Trials, cases_of, in_parallel
@@ -93,7 +93,7 @@ class _Search:
         """Both edges of each window pass a plain run."""
         if any(isinstance(setting, Number) for setting in self._configuration):
             close, distant = in_parallel(self._cases.cheapest, self._confirmation().representatives())
-            windows = Windows(self._space, self._probe, self._reasons, [*self._cases.all, *close], distant)
+            windows = Windows(self._space, self._probe, self._reasons, self._cases.all, Representatives(close, distant))
             self.finding = replace(self.finding, windows=windows.measured(self._configuration))
         return Fact.DONE
 
@@ -165,6 +165,13 @@ class Step(NamedTuple):
     runs: Sequence[RunSpec]
     stage: str
     finding: Finding
+    series: Sequence[Sequence[RunSpec]] = ()
+    """Each has some of the runs, which are needed only until one of them fails."""
+
+    def needless_after(self, trial: TuneTrial) -> list[RunSpec]:
+        """Return the runs that the search no longer needs, because of a trial."""
+        ended = [runs for runs in self.series if trial.failures and trial.run in runs]
+        return [run for runs in ended for run in runs[runs.index(trial.run) + 1 :]]
 
 
 def next_step(space: SearchSpace, trials: Trials) -> Step:
@@ -175,7 +182,7 @@ def next_step(space: SearchSpace, trials: Trials) -> Step:
         try:
             known = stage.run(search)
         except MissingTrialsError as missing:
-            return Step(missing.runs, stage.name, search.finding)
+            return Step(missing.runs, stage.name, search.finding, missing.series)
         assert known in stage.establishes
     return Step((), "", search.finding)
 

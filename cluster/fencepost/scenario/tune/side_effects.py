@@ -1,4 +1,4 @@
-"""Finds the figures that a configuration made worse, by comparing its runs with the same runs without it."""
+"""Finds the figures that a configuration made worse, by comparing the plain runs with and without it."""
 
 from __future__ import annotations
 
@@ -9,12 +9,7 @@ from dataclasses import dataclass
 from fencepost.analysis.outages.amount import Amount
 from fencepost.analysis.report.figures.definitions import Figure
 from fencepost.analysis.report.figures.measurement import NOTABLE_WAIT_S, in_order
-from fencepost.scenario.tune.probing import Trials
-from fencepost.scenario.tune.settings import Assignments
-from fencepost.scenario.tune.trials import RunSpec, TuneTrial
-
-_Pair = tuple[TuneTrial, TuneTrial]
-"""One case without and with the settings."""
+from fencepost.scenario.tune.trials import TuneTrial
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,36 +22,35 @@ class SideEffect:
     after: Amount
 
 
-def side_effects(settings: Assignments, trials: Trials, failure_kinds: Mapping[str | None, str]) -> list[SideEffect]:
-    """Return the worst harm first. Only the cases that ran at the full load with and without the settings count."""
-    pairs = _pairs_by_kind(settings, trials, failure_kinds)
+def side_effects(
+    before: Sequence[TuneTrial], after: Sequence[TuneTrial], failure_kinds: Mapping[str | None, str]
+) -> list[SideEffect]:
+    """Compare each kind of failure, and each other variant. Return the worst harm first."""
+    old, new = _by_kind(before, failure_kinds), _by_kind(after, failure_kinds)
     rises: defaultdict[Figure, list[SideEffect]] = defaultdict(list)
-    for variant in sorted(pairs, key=lambda variant: variant or ""):
-        for figure, before, after in _worst_values(pairs[variant]):
-            if _is_worse(figure, before, after):
-                rises[figure].append(SideEffect(figure, variant, before, after))
+    for kind in sorted(old.keys() & new.keys(), key=lambda kind: kind or ""):
+        for figure, was, now in _worst_values(old[kind], new[kind]):
+            if _is_worse(figure, was, now):
+                rises[figure].append(SideEffect(figure, kind, was, now))
     return [max(rises[figure], key=lambda rise: rise.after.value - rise.before.value) for figure in in_order(rises)]
 
 
-def _pairs_by_kind(
-    settings: Assignments, trials: Trials, failure_kinds: Mapping[str | None, str]
-) -> dict[str | None, list[_Pair]]:
-    """A variant that is no standard failure is a kind of its own."""
-    pairs: defaultdict[str | None, list[_Pair]] = defaultdict(list)
-    for run, after in trials.items():
-        before = trials.get(RunSpec((), run.case))
-        if run.assignments == settings and before is not None and not run.case.is_screened:
-            pairs[failure_kinds.get(run.case.variant, run.case.variant)].append((before, after))
-    return pairs
+def _by_kind(trials: Sequence[TuneTrial], failure_kinds: Mapping[str | None, str]) -> dict[str | None, list[TuneTrial]]:
+    by_kind: defaultdict[str | None, list[TuneTrial]] = defaultdict(list)
+    for trial in trials:
+        variant = trial.run.case.variant
+        by_kind[failure_kinds.get(variant, variant)].append(trial)
+    return by_kind
 
 
-def _worst_values(pairs: Sequence[_Pair]) -> Iterator[tuple[Figure, Amount, Amount]]:
-    """Yield each figure's worst value without and with the settings, among the pairs in which both are known."""
-    for figure in dict.fromkeys(figure for _, after in pairs for figure in after.figures):
-        known = [pair for pair in pairs if all(figure in trial.figures for trial in pair)]
-        if known:
-            before = Amount.greatest([trial.figures[figure] for trial, _ in known])
-            yield figure, before, Amount.greatest([trial.figures[figure] for _, trial in known])
+def _worst_values(before: Sequence[TuneTrial], after: Sequence[TuneTrial]) -> Iterator[tuple[Figure, Amount, Amount]]:
+    """Yield each figure's worst values. A case in which one side does not know the figure counts for neither."""
+    for figure in dict.fromkeys(figure for trial in after for figure in trial.figures):
+        unknown = {trial.run.case for trial in (*before, *after) if figure not in trial.figures}
+        old = [trial.figures[figure] for trial in before if trial.run.case not in unknown]
+        new = [trial.figures[figure] for trial in after if trial.run.case not in unknown]
+        if old and new:
+            yield figure, Amount.greatest(old), Amount.greatest(new)
 
 
 def _is_worse(figure: Figure, before: Amount, after: Amount) -> bool:

@@ -114,7 +114,8 @@ def notes(result: TuneResult, *, is_running: bool = False) -> Iterator[str]:
     if result.lacks_windows and not is_running:
         yield "The search was interrupted before it had measured the windows."
     if costs and result.answer == "confirmed":
-        evidence = "" if result.lacks_windows or result.side_effects else " that no variant showed"
+        is_complete = not result.lacks_windows and result.partial_baseline_seed is None
+        evidence = " that no variant showed" if is_complete and not result.side_effects else ""
         yield f"{'Trade-offs' if costs[1:] else 'A trade-off'}{evidence}: {'; '.join(costs)}."
     yield from (f"With these settings, {consequence}." for consequence in result.weakened)
     for ids in dict.fromkeys(dropped.ids for dropped in result.dropped_checks):
@@ -150,7 +151,8 @@ def _baseline_origins(result: TuneResult) -> Iterator[str]:
         yield f"Without changes, some cases ran only on seed {seed}, so a plain run may show higher figures."
     if not result.settings:
         return
-    for check in map(_worst_before, _alike_checks(result).values()) if _has_many_variants(result) else result.checks:
+    shown = map(_worst_before, _alike_checks(result).values()) if _has_many_variants(result) else result.checks
+    for check in shown:
         if check.before is not None and not check.before.is_in_plain_run and not check.before.passes:
             yield f"Without changes, {_label(check)} fails on seed {check.before.seed}, outside a plain run."
 
@@ -229,11 +231,10 @@ def _worst_checks(result: TuneResult) -> SummaryTable:
     rows = []
     for (name, limit), checks in _alike_checks(result).items():
         worst = max(checks, key=lambda check: check.after.severity if check.after else ())
-        differs = len({check.after.severity for check in checks if check.after}) > 1 or len(checks) == 1
-        figures = (
-            (_cell(_worst_before(checks).before), _cell(worst.after)) if result.settings else (_cell(worst.after),)
-        )
-        cells = name, limit, *figures, (worst.variant or "as written") if differs else ""
+        severities = {check.after.severity for check in checks if check.after}
+        all_are_equal = len(checks) > 1 and len(severities) <= 1
+        was = [_cell(_worst_before(checks).before)] if result.settings else []
+        cells = name, limit, *was, _cell(worst.after), "" if all_are_equal else worst.variant or "as written"
         rows.append(SummaryRow(cells, needs_attention=worst.after is not None and not worst.after.passes))
     headings = ("was", "now") if result.settings else ("worst",)
     return SummaryTable(("check", "limit", *headings, "worst variant"), rows)

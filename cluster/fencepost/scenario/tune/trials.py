@@ -46,14 +46,19 @@ _SMALLEST = {"s": 0.001, "": 1}
 
 _COMPARED_KINDS = ("lost", "skipped", "failed", "unknown", "wait", "duplicates", "repeated", "rebalances")
 """The figures that an answer reports if it made them worse."""
+_MISSING_KINDS = ("lost", "skipped", "failed", "unknown")
+"""The figures of records that may never arrive."""
 
 
 class Case(NamedTuple):
-    """A variant on one seed. `is_screened`: at a lower load."""
+    """A variant on one seed."""
 
     variant: str | None
     seed: int
     is_screened: bool = False
+    """Whether it has a lower load."""
+    keeps_step_times: bool = False
+    """Whether its steps fire as in a plain run, although the search would move them on this seed."""
 
 
 class RunSpec(NamedTuple):
@@ -117,19 +122,33 @@ class TuneTrial:
     """The known figures of its topics, groups and applications that a setting can make worse."""
 
     @property
-    def wait_share(self) -> float:
-        """The largest share of its limit that a wait takes, or 0 without such limits."""
-        return max((each.figure / each.limit if each.limit else 1 for each in _wait_margins(self.checks)), default=0)
+    def limit_share(self) -> float:
+        """How near its figures come to their limits: 0 if none is near, and 1 at a limit."""
+        return max((_limit_share(check.margin) for check in self.checks if check.margin), default=0)
 
     @property
-    def has_short_waits(self) -> bool:
-        """Whether it has limits on waits, and stays below half of each."""
-        return bool(_wait_margins(self.checks)) and 2 * self.wait_share < 1
+    def is_far_from_limits(self) -> bool:
+        """Whether it has limits on waits, and every figure is a factor of two away from its limit."""
+        return bool(_wait_margins(self.checks)) and 2 * self.limit_share < 1
 
     @property
     def failures(self) -> list[Checked]:
         """The checks that did not end as expected."""
         return [check for check in self.checks if not check.passes]
+
+    @property
+    def has_endless_wait(self) -> bool:
+        """Whether a check fails on a wait that is never going to end."""
+        return any(check.margin and check.margin.is_endless for check in self.failures)
+
+    @property
+    def harms(self) -> set[str]:
+        """The kinds of the figures that make it fail. A wait may be endless because its record went missing."""
+        limited = {harm for check in self.failures for harm in check.harms}
+        if not self.has_endless_wait:
+            return limited
+        occurred = {figure.kind for figure, amount in self.figures.items() if amount.value}
+        return limited | {"wait"} | occurred.intersection(_MISSING_KINDS)
 
 
 def simulate(document: Document, overrides: Assignments, run: RunSpec) -> TuneTrial:
@@ -194,6 +213,14 @@ def _compared_figures(result: RunResult) -> dict[Figure, Amount]:
 def _wait_margins(checks: Iterable[Checked]) -> list[Margin]:
     margins = (check.margin for check in checks if check.margin)
     return [margin for margin in margins if margin.unit == "s" and margin.bound == "upper"]
+
+
+def _limit_share(margin: Margin) -> float:
+    """A check that demands one value, such as no loss, has no distance from its limit."""
+    lesser, greater = (margin.limit, margin.figure) if margin.bound == "lower" else (margin.figure, margin.limit)
+    if margin.bound == "exact" or lesser <= 0:
+        return 0
+    return lesser / greater if greater > 0 else 1
 
 
 def _needed_shares(account: Account, exceeded: Sequence[Margin]) -> Iterator[tuple[Config, float]]:

@@ -5,15 +5,16 @@ An edge is found in a few cases, and printed only if it then passes a plain run.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
 
 from fencepost.scenario.study.ranges.search import Window
 from fencepost.scenario.tune.cases import SearchSpace, plain_cases
+from fencepost.scenario.tune.confirmation import Representatives
 from fencepost.scenario.tune.probing import Axis, Edge, Probe, in_parallel
 from fencepost.scenario.tune.repair import Purpose, helped_cases
 from fencepost.scenario.tune.settings import Configuration, Number, Setting
-from fencepost.scenario.tune.trials import Case
+from fencepost.scenario.tune.trials import Case, TuneTrial
 
 WINDOW_SEEDS = 5
 """An edge of a window is tried on this many seeds, in the variant that fails beyond it."""
@@ -25,14 +26,13 @@ _REACH = Decimal("1.5")
 """If no check limits a window, it is followed to this factor beyond the value, or through the user's range."""
 _CHEAP_RUNS_MAX = 20
 """If a plain run has more runs, a side that no check limits is not worth one, and ends at the confirmed value."""
-_FIRST_BATCH = 8
 
 
 class Windows:
-    """The edges are found in the `close` cases, which are near a limit as written or now.
+    """Finds each edge in the fewest cases that limit it.
 
-    Away from the scenario's own value, the `distant` cases count too. There, one trial with all settings at their far
-    ends selects the cases.
+    Towards the scenario's own value, those are the `searched` cases, or else the close ones among the `others`. Away
+    from it, one trial of all these cases with every setting at its far end selects them.
     """
 
     def __init__(
@@ -40,17 +40,19 @@ class Windows:
         space: SearchSpace,
         probe: Probe,
         reasons: Mapping[Setting, Purpose],
-        close: Sequence[Case],
-        distant: Sequence[Case],
+        searched: Sequence[Case],
+        others: Representatives,
     ) -> None:
-        self._space, self._probe, self._reasons, self._close, self._distant = space, probe, reasons, close, distant
+        self._space, self._probe, self._reasons = space, probe, reasons
+        self._searched, self._others = searched, others
 
     def measured(self, configuration: Configuration) -> dict[Number, Window]:
         """Return the window around each confirmed value."""
         axes = [Axis(self._probe, configuration, setting) for setting in configuration if isinstance(setting, Number)]
         extreme = dict(configuration)
         extreme.update((axis.setting, axis.setting.far_end(axis.value)) for axis in axes)
-        sensitive = [trial.run.case for trial in self._probe.failed(extreme, [*self._close, *self._distant])]
+        all_cases = [*self._searched, *self._others.close, *self._others.distant]
+        sensitive = [trial.run.case for trial in self._probe.failed(extreme, all_cases)]
 
         def window(axis: Axis) -> Window:
             ends = axis.setting.span.low, axis.setting.span.high
@@ -60,45 +62,45 @@ class Windows:
         return dict(zip((axis.setting for axis in axes), in_parallel(window, axes), strict=True))
 
     def _edge(self, axis: Axis, end: Decimal, sensitive: Sequence[Case]) -> Edge:
-        setting, is_far_end = axis.setting, end == axis.setting.far_end(axis.value)
+        """Return the edge on the side of an `end` of the setting's range."""
+        setting = axis.setting
+        is_far_end = end == setting.far_end(axis.value)
         if not (is_far_end or setting.is_stated):
             end = setting.origin(axis.value)
         if end == axis.value:
             return Edge(end)
-        if failed := axis.failed(end, sensitive if is_far_end else self._close):
+        if is_far_end:
+            failed = axis.failed(end, sensitive)
+        else:
+            failed = axis.failed(end, self._searched) or axis.failed(end, self._others.close)
+        if failed:
             return self._confirmed_edge(axis, end, [trial.run.case for trial in failed])
-        if not setting.is_stated:
-            is_costly = len(plain_cases(self._space, axis.configuration)) > _CHEAP_RUNS_MAX
-            end = axis.value if is_costly else setting.towards(end, axis.value, _REACH)
-        return self._confirmed_edge(axis, end, helped_cases(setting, self._reasons, self._close))
+        helped = helped_cases(setting, self._reasons, self._searched)
+        return self._confirmed_edge(axis, self._unlimited_end(axis, end), helped)
+
+    def _unlimited_end(self, axis: Axis, end: Decimal) -> Decimal:
+        """Return how far to follow a side at whose `end` no check fails."""
+        if axis.setting.is_stated:
+            return end
+        is_costly = len(plain_cases(self._space, axis.configuration)) > _CHEAP_RUNS_MAX
+        return axis.value if is_costly else axis.setting.towards(end, axis.value, _REACH)
 
     def _confirmed_edge(self, axis: Axis, end: Decimal, limiting: Sequence[Case]) -> Edge:
         """Find an edge in the `limiting` cases. If it fails a plain run, look nearer to the value in those cases."""
         for _ in range(_EDGE_ATTEMPTS):
             edge = _edge_without_gaps(axis, end, limiting, self._space.seeds[:WINDOW_SEEDS])
-            failed = [] if edge.value == axis.value else self._failed_in_plain_run(axis, edge.value)
-            if not failed:
+            failure = None if edge.value == axis.value else self._failure_in_plain_run(axis, edge.value)
+            if failure is None:
                 return edge
-            end, limiting = edge.value, [*failed, *limiting]
+            end, limiting = edge.value, [failure.run.case, *limiting]
         return Edge(axis.value, end, limiting[0])
 
-    def _failed_in_plain_run(self, axis: Axis, value: Decimal) -> list[Case]:
-        """Return the cases that fail in the first batch that has any. The tightest cases of the answer are first."""
+    def _failure_in_plain_run(self, axis: Axis, value: Decimal) -> TuneTrial | None:
+        """The tightest cases of the answer run first."""
         confirmed = self._probe.trials(axis.configuration, plain_cases(self._space, axis.configuration))
-        shares = {trial.run.case: trial.wait_share for trial in confirmed}
+        shares = {trial.run.case: trial.limit_share for trial in confirmed}
         cases = sorted(plain_cases(self._space, axis.at(value)), key=lambda case: shares.get(case, 1), reverse=True)
-        for batch in _doubling_batches(cases):
-            if failed := axis.failed(value, batch):
-                return [trial.run.case for trial in failed]
-        return []
-
-
-def _doubling_batches(cases: Sequence[Case]) -> Iterator[Sequence[Case]]:
-    """A small batch wastes few runs if it fails, and a large one keeps many workers busy."""
-    size = _FIRST_BATCH
-    while cases:
-        yield cases[:size]
-        cases, size = cases[size:], 2 * size
+        return self._probe.first_failure(axis.at(value), cases)
 
 
 def _edge_without_gaps(axis: Axis, end: Decimal, cases: Sequence[Case], seeds: Sequence[int]) -> Edge:
