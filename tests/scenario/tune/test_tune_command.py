@@ -18,6 +18,7 @@ from fencepost.scenario import ScenarioError, read_document
 from fencepost.scenario.language.planning.broker_session import (
     SHORT_SESSION_RISK,
 )
+from fencepost.scenario.language.planning.broker_targets import unrehearsed
 from fencepost.scenario.library import known_scenario
 from fencepost.scenario.study.pools import process_pool
 from fencepost.scenario.study.variations import parse_variation
@@ -648,3 +649,14 @@ def test_chain_without_an_end_gets_the_remedies_of_the_record_that_went_missing(
     trial = TuneTrial(RunSpec((), Case(None, 1)), (chain,), figures={Figure("skipped", "etl"): Amount(skipped)})
     moves = [next(move.setting.assignments(move.value)) for move in Problem(read_document(text)).moves(trial)]
     assert ("etl/commit=after" in moves) == is_tried and "session.timeout.ms=6000" in moves
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("assignment", "rehearsals"), [("linger.ms=5", 0), ("shop/request.timeout.ms=5000", 0), ("partitions=2", 1)]
+)
+def test_client_timeout_needs_no_rehearsal_of_its_own(monkeypatch, assignment, rehearsals):
+    requests = []
+    monkeypatch.setattr(problem_module, "used_brokers", lambda request: requests.append(request) or unrehearsed)
+    Problem(read_document(LINGER + "failures: [broker-crash]\n")).added_failures((assignment,))
+    assert len(requests) == 1 + rehearsals

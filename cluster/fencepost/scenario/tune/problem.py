@@ -104,9 +104,14 @@ class Problem:
 
     def _generated_failures(self, assignments: Assignments) -> Mapping[str, str]:
         """Raises ScenarioError."""
-        brokers = self._brokers_with(without_client_timeouts(assignments))
+        brokers = self._brokers_with(tuple(filter(self._may_change_roles, assignments)))
         cases = standard_failures(self.document, (*self.overrides, *assignments), brokers).cases
         return {case.name: case.kind for case in cases}
+
+    def _may_change_roles(self, assignment: str) -> bool:
+        """Whether it needs rehearsals of its own. Only its full paths show that a short name is a client's timeout."""
+        name, _, value = assignment.partition("=")
+        return bool(without_client_timeouts([f"{path}={value}" for path in full_paths(name, self.plans[0].document)]))
 
     def _used_brokers(self, assignments: Assignments) -> BrokerChoice:
         """Return the brokers that `fencepost run` tries with some settings, in a form that suits further seeds too."""
