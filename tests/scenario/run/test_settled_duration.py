@@ -263,6 +263,14 @@ def test_crash_at_work_skips_a_record_only_after_an_early_commit(worker, verdict
 
 
 @pytest.mark.thorough
+def test_crash_at_work_makes_a_share_group_repeat_a_record():
+    worker = {"group": None, "committed": None, "config": None, "instances": None, "share-group": "g", "work": "5ms"}
+    cluster = {"config": {"share.coordinator.state.topic.num.partitions": 1}}
+    patch = {"failures": ["consumer-crash"], "expect": [{"finally": "worked-at-most-once"}], "cluster": cluster}
+    assert result_of("consumer-crash-worker-at-work", clients={"worker": worker}, **patch).verdict == "different"
+
+
+@pytest.mark.thorough
 @pytest.mark.parametrize(("copier", "verdict"), [({}, "different"), ({"commit": "after"}, "as-expected")])
 def test_crash_at_work_loses_a_copy_only_with_automatic_commits(copier, verdict):
     result = result_of(

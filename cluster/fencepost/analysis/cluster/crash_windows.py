@@ -36,8 +36,9 @@ def commit_lag(state: ClusterState, client: str) -> int:
     A crash repeats records if that is positive, and skips some if it is negative. A copier has finished a record only
     when its copy has an outcome.
     """
-    lag = 0
-    for report in (state.workloads[name] for name in _instances(state, client) if name in state.workloads):
+    names = _instances(state, client)
+    lag = sum(member in names for finished in state.unacknowledged.values() for member in finished.values())
+    for report in (state.workloads[name] for name in names if name in state.workloads):
         lag -= report.sent - report.acked - report.failed - report.unknown
         for group, readers in state.last_readers.items():
             committed = state.group(group).committed

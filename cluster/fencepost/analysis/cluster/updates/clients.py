@@ -29,6 +29,7 @@ from fencepost.base.trace.events import (
     Traced,
 )
 from fencepost.base.trace.faults import ClientRetired
+from fencepost.base.trace.shares import SharePartitionLoaded, ShareRecordProcessed, ShareRecordsAcknowledged
 
 
 def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> None:
@@ -135,6 +136,23 @@ def _on_share_fetched(cluster: ClusterView, traced: Traced, event: ShareRecordsF
     cluster.observed_client(event.client).fetches.mark(traced.time_us, event.count)
 
 
+def _on_share_loaded(cluster: ClusterView, traced: Traced, event: SharePartitionLoaded) -> None:
+    """Only brokers that report this also report acknowledgements."""
+    cluster.unacknowledged.setdefault((event.group, partition_key(event.topic, event.partition)), {})
+
+
+def _on_share_processed(cluster: ClusterView, traced: Traced, event: ShareRecordProcessed) -> None:
+    finished = cluster.unacknowledged.get((event.group, partition_key(event.topic, event.partition)))
+    if finished is not None:
+        finished[event.offset] = traced.node
+
+
+def _on_share_acknowledged(cluster: ClusterView, traced: Traced, event: ShareRecordsAcknowledged) -> None:
+    finished = cluster.unacknowledged.get((event.group, partition_key(event.topic, event.partition)), {})
+    for offset in [offset for offset in finished if event.first_offset <= offset <= event.last_offset]:
+        del finished[offset]
+
+
 def _on_request_failed(cluster: ClusterView, traced: Traced, event: RequestFailed) -> None:
     cluster.observed_client(event.client).errors[event.api, event.error] += 1
     cluster.mark("ErrorsPerSec", traced.node, event.api, event.error, amount=event.count)
@@ -155,6 +173,9 @@ UPDATES: Updates = {
     ClientDisconnected.kind: _on_disconnected,
     HandshakeFailed.kind: _on_login_failed,
     ShareRecordsFetched.kind: _on_share_fetched,
+    SharePartitionLoaded.kind: _on_share_loaded,
+    ShareRecordProcessed.kind: _on_share_processed,
+    ShareRecordsAcknowledged.kind: _on_share_acknowledged,
     LoginFailed.kind: _on_login_failed,
     ProduceAppended.kind: _on_produce_appended,
     ProduceCompleted.kind: _on_produce_completed,

@@ -6,7 +6,7 @@ from typing import Any
 
 from fencepost.analysis.cluster.cluster_view import ClusterView, Update
 from fencepost.base.ids import partition_key
-from fencepost.base.trace import capacity, clients, events, groups, log_dirs, transactions
+from fencepost.base.trace import capacity, clients, events, groups, log_dirs, shares, transactions
 from fencepost.base.trace.event import Traced
 
 _OF_ONE_PARTITION = frozenset(
@@ -52,6 +52,9 @@ _IGNORED = frozenset(
         events.RaftAppended,
         events.RaftCommitted,
         events.RaftSynced,
+        shares.SharePartitionLoaded,
+        shares.ShareRecordProcessed,
+        shares.ShareRecordsAcknowledged,
         transactions.TransactionStateChanged,
     )
 )

@@ -47,7 +47,7 @@ from fencepost.base.trace.events import (
     RecordUnknown,
 )
 from fencepost.base.trace.groups import GroupStateChanged
-from fencepost.base.trace.shares import ShareRecordProcessed
+from fencepost.base.trace.shares import ShareRecordProcessed, ShareRecordsAcknowledged
 from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
 from fencepost.lab.selectors import COORDINATOR_TOPICS, PARTITION_ROLES, check_coordinated, coordinator, rack_members
 from fencepost.scenario.language.conditions import sources
@@ -171,6 +171,7 @@ _COMMIT_LAG_CHANGES = (
     *GROUP_LAG_CHANGES,
     *_POSITION_CHANGES,
     *(event.kind for event in (RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown)),
+    ShareRecordsAcknowledged.kind,
 )
 _GROUP_CHANGES = (GroupStateChanged.kind,)
 _GROUP_COUNTS = ("rebalances", "moved")

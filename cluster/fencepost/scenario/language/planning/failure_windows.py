@@ -44,7 +44,7 @@ def of_member(plan: Plan, name: str, *, is_crash: bool) -> Iterator[Window]:
             yield Window("at-work", f"unanswered({name}) > 0")
     elif client.group is not None and is_crash and _commits_early(client):
         yield _after_early_commit(name, client)
-    elif client.group is not None and client.work:
+    elif (client.group or client.share_group) and client.work:
         yield Window("at-work", f"commit-lag({name}) > 0")
 
 
