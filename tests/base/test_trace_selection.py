@@ -7,7 +7,7 @@ import pytest
 
 from fencepost.base.trace import selection
 from fencepost.base.trace.events import PhaseBegan, RecordSent, StepEnded, Traced
-from fencepost.base.trace.packed import PackedEvents
+from fencepost.base.trace.packed import PackedEvents, _events_of
 from fencepost.base.trace.selection import Trace, select, select_since
 
 EVENTS = [Traced(at, "p1", RecordSent("t", 0, f"v{at}") if at % 3 else PhaseBegan("faults")) for at in range(10)]
@@ -49,3 +49,14 @@ def test_packed_events_read_like_a_list_that_is_sorted_by_time(monkeypatch, page
 def test_events_work_with_the_dataclass_functions():
     moved = dataclasses.replace(EVENTS[0], time_us=7)
     assert dataclasses.asdict(moved) == {"time_us": 7, "node": "p1", "event": {"phase": "faults"}}
+
+
+def test_reading_one_group_of_a_split_unpacks_only_its_own_pages(monkeypatch):
+    monkeypatch.setattr("fencepost.base.trace.packed._PAGE_SIZE", 4)
+    sends = [Traced(at, f"p{at % 2}", RecordSent("t", at % 5, f"v{at}")) for at in range(41)]
+    groups = PackedEvents.of(sends).split(lambda send: send.event.partition)
+    assert {key: list(own) for key, own in groups.items()} == {key: sends[key::5] for key in range(5)}
+    assert groups[1].count_by(11) == 3
+    _events_of.cache_clear()
+    list(groups[1])
+    assert _events_of.cache_info().misses == 2

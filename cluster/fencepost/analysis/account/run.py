@@ -102,7 +102,11 @@ class IndexedRun:
         ((field, value),) = wanted.items()
         if (kinds, field) not in self._indexes:
             key_of = _KEYS.get(field) or attrgetter(f"event.{field}")
-            self._indexes[kinds, field] = grouped(self.all(*kinds), key_of)
+            selected = self.all(*kinds)
+            if field == "partition" and isinstance(selected, PackedEvents):  # each is then searched from end to end
+                self._indexes[kinds, field] = {**selected.split(key_of)}
+            else:
+                self._indexes[kinds, field] = grouped(selected, key_of)
         return self._indexes[kinds, field].get(value, ())
 
     def once(self, derive: Callable[..., _Derived], *arguments: Hashable) -> _Derived:

@@ -6,7 +6,8 @@ import pickle
 import zlib
 from array import array
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import islice, pairwise, starmap
 from operator import le
@@ -60,6 +61,13 @@ class PackedEvents(Sequence[Traced[Any]]):
         positions = array("I", map(self._positions.__getitem__, indexes))
         return PackedEvents(self._pages, positions, self._times_us, self._nodes)
 
+    def split(self, key_of: Callable[[Traced[Any]], object]) -> dict[object, PackedEvents]:
+        """Return the events by a key, each group in pages of its own. To read a subset unpacks the others too."""
+        packers: defaultdict[object, _Packer] = defaultdict(_Packer)
+        for traced in self:
+            packers[key_of(traced)].add(traced)
+        return {key: packer.finish() for key, packer in packers.items()}
+
     def nodes(self) -> Iterator[str]:
         """Return the node of each event."""
         return map(self._nodes.__getitem__, self._positions)
@@ -88,3 +96,25 @@ class PackedEvents(Sequence[Traced[Any]]):
     def _unpack(self, position: int) -> Traced[Any]:
         page = _events_of(self._pages[position // _PAGE_SIZE])
         return Traced(self._times_us[position], self._nodes[position], page[position % _PAGE_SIZE])
+
+
+class _Packer:
+    """Packs events that are added in the order of time."""
+
+    def __init__(self) -> None:
+        self._pages: list[bytes] = []
+        self._unpacked: list[TraceEvent] = []
+        self._times_us = array("q")
+        self._nodes: list[str] = []
+
+    def add(self, traced: Traced) -> None:
+        self._times_us.append(traced.time_us)
+        self._nodes.append(traced.node)
+        self._unpacked.append(traced.event)
+        if len(self._unpacked) == _PAGE_SIZE:
+            self._pages.append(_page_of(self._unpacked))
+            self._unpacked = []
+
+    def finish(self) -> PackedEvents:
+        pages = [*self._pages, _page_of(self._unpacked)]
+        return PackedEvents(pages, array("I", range(len(self._nodes))), self._times_us, self._nodes)
