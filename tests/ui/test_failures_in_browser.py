@@ -68,7 +68,7 @@ def test_home_page_leads_to_the_standard_failures_which_the_form_removes_and_add
     assert user.command == "fencepost run game-day --set failures=null"
     user.press("+ All standard failures")
     assert user.command == "fencepost run game-day"
-    expect(page.locator("#run-experiment")).to_have_text(re.compile(r"Run \d+ cases . 3 seeds"))
+    expect(page.locator("#run-experiment")).to_have_text(re.compile(r"Run \d+ rows . 3 seeds"))
 
 
 def test_expected_violation_opens_on_the_comparison_and_leads_to_settings(page: Page, url: str) -> None:

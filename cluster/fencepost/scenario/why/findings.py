@@ -142,6 +142,9 @@ def findings_of(experiment: Experiment) -> Findings:
     )
 
 
+_BRIEF_CAUSE_TITLES = {Advice.CAUSE: "Faults that the harm needs", Advice.FACTOR: "Faults that add to a harm"}
+
+
 def _brief(experiment: Experiment, conclusions: Sequence[str]) -> Brief:
     """An omitted client is left out, because every harm needs its clients."""
     worst = next(iter(experiment.repeatable or experiment.studied))
@@ -150,8 +153,8 @@ def _brief(experiment: Experiment, conclusions: Sequence[str]) -> Brief:
     for advice, changes in by_advice(experiment).items():
         rows = tuple(_brief_row(experiment, tested, worst) for tested in changes if tested.change.kind != "client")
         if rows:
-            is_cause = advice in (Advice.CAUSE, Advice.FACTOR)
-            (causes if is_cause else remedies).append(Section(advice.value.replace(" and clients", ""), rows))
+            sections = causes if advice in _BRIEF_CAUSE_TITLES else remedies
+            sections.append(Section(_BRIEF_CAUSE_TITLES.get(advice, advice.value), rows))
     remarks = (*conclusions, *_limits(experiment, [worst, experiment.studied[0]]))
     return Brief(_cell(worst, experiment.baseline.runs), tuple(causes), tuple(remedies), remarks)
 
