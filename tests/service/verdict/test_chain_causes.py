@@ -28,7 +28,7 @@ from fencepost.service.recording.activity import InjectedFault
 from fencepost.service.recording.recording import Ending, Recording
 from fencepost.service.recording.records import ServiceRecord
 from fencepost.service.recording.saved_activity import SavedActivity
-from fencepost.service.recording.sightings import SentBatch
+from fencepost.service.recording.sightings import SentBatch, SinkRequest
 from fencepost.service.verdict.comparison.findings import Comparison
 from fencepost.service.verdict.diagnosis.causes import ACKNOWLEDGE_LATER, explain_crash
 
@@ -206,6 +206,17 @@ def test_denial_that_stands_at_the_commit_explains_a_loss_in_any_order_of_proces
         SentBatch(events.index(DENIED) + 1, "b2", BatchReceived("app", "out", 0, 0, -1), [(2,)])
     ]
     (finding,) = Comparison(Verify(input="in", output=["out"]), tracker, activity).findings(tracker.inputs[:1])
+    assert finding.cause.code == code
+
+
+@pytest.mark.parametrize(("status", "code"), [(503, "delivery-error"), (None, "commit-before-write")])
+def test_denied_retry_topic_explains_only_the_loss_of_an_input_whose_request_failed(status, code):
+    denied = ProduceCompleted("app", "retry", 0, -1, 1, -1, -1, error="TOPIC_AUTHORIZATION_FAILED")
+    activity, tracker = activity_of([FETCH, denied, COMMIT, *RESTART]), tracker_of([1])
+    activity.sightings.batches = [SentBatch(2, "b2", BatchReceived("app", "retry", 0, 0, -1), [(2,)])]
+    activity.sightings.requests = [SinkRequest(2, "out", "POST /", status, False, (0,))] if status else []
+    verify = Verify.model_validate({"input": "in", "via": ["retry"], "sinks": {"out": {}}})
+    (finding,) = Comparison(verify, tracker, activity).findings(tracker.inputs[:1])
     assert finding.cause.code == code
 
 

@@ -743,13 +743,16 @@ class _Loss:
 
         After a denial, librdkafka itself fails the sends to that topic, so they reach no broker. This uses the order of
         the brokers' events, because a service with a backlog does not process its inputs in the order of their sending.
+        If a dependency failed for the input, a retry or dead-letter topic counts as a destination.
         """
-        if self.failed_attempts or self._commit is None:
+        if self._failed_writes or self._failed_sends or self._commit is None:
             return []
         committed_us = self._commit.time_us
         exits_us = [ended.time_us for ended in self._timelines.run.exits if ended.time_us < committed_us]
         started_us = max(exits_us, default=0)  # a new producer knows of no denial
-        topics = self._timelines.alternatives(self._timeline.topic)
+        needs_error_path = bool(self._failed_requests or self._dependency_outage())
+        destinations = self._timelines.alternatives(self._timeline.topic)
+        topics = sorted(self._topics_on_way) if needs_error_path else destinations
         return [
             denial
             for topic in topics
