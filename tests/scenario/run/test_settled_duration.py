@@ -325,6 +325,9 @@ def test_failure_whose_window_never_comes_happens_all_the_same():
     }
 
 
+ONLY_LEADERS_MATTER = {"b1": "different", "b2": "different", "b3": "as-expected"}
+
+
 def silent_connection_verdicts(shop):
     patch = {
         "cluster": {"brokers": 3, "topics": {"orders": {"partitions": None, "replicas": [["b1", "b3"], ["b2", "b3"]]}}},
@@ -338,9 +341,9 @@ def silent_connection_verdicts(shop):
 
 @pytest.mark.thorough
 def test_silent_connections_to_a_broker_that_no_client_uses_leave_nothing_undecided():
-    assert silent_connection_verdicts({"library": "librdkafka"}) == {"b1": "different", "b3": "as-expected"}
+    assert silent_connection_verdicts({"library": "librdkafka"}) == ONLY_LEADERS_MATTER
 
 
 @pytest.mark.thorough
 def test_producer_that_sends_rarely_has_connected_before_its_connections_fall_silent():
-    assert silent_connection_verdicts({"rate": "0.01/s"}) == {"b1": "different", "b3": "as-expected"}
+    assert silent_connection_verdicts({"rate": "0.01/s"}) == ONLY_LEADERS_MATTER

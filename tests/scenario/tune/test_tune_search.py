@@ -67,7 +67,7 @@ class Model:
             for run in order(step.runs):
                 assert run not in self.trials
                 self.trials[run] = TuneTrial(run, self.checks(*run))
-            for run in {later for each in step.runs for later in step.needless_after(self.trials[each])}:
+            for run in dict.fromkeys(later for each in step.runs for later in step.needless_after(self.trials[each])):
                 del self.trials[run]
         return step.finding
 

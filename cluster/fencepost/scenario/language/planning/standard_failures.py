@@ -42,8 +42,11 @@ LAG_US = 2 * US_PER_SECOND
 _AT_US = 2 * US_PER_SECOND
 _JITTER_US = 3 * US_PER_SECOND
 """The longest of the usual heartbeat intervals, so that a failure can come at any phase of one."""
-_OPENING_US = 1_500_000
-"""How long before its connections fall silent a producer that sends rarely opens them."""
+_OPENING_US = 4_500_000
+"""How long before its connections fall silent a producer that sends rarely begins to open them.
+
+That takes up to 2 s, and a seed may halve the distance between the two steps.
+"""
 _FIRST_COMMIT_US = 5 * US_PER_SECOND
 _KUBERNETES_SHARE = 0.25
 _WINDOW_WAIT_US = 10 * US_PER_SECOND
@@ -439,7 +442,8 @@ class _Generator:
         sparse = {} if failure.window else self._sparse
         needs_connections = KINDS[kind].verb == "blackhole" and failure.window is None
         if needs_connections:
-            at_us = max(at_us, _AT_US + max(client.starts for client in self._clients.values()))
+            connecting_us = _OPENING_US + US_PER_SECOND // 2 if sparse else _AT_US
+            at_us = max(at_us, connecting_us + max(client.starts for client in self._clients.values()))
             failure = self._allowing_unused_broker(failure)
         steps = [{"id": FAILURE_STEP, "at": time_text(at_us), **failure.action}, *failure.further_steps]
         if failure.lags:  # the crash follows this step, so that a seed moves both
