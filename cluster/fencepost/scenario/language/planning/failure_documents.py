@@ -23,7 +23,6 @@ _RESERVED_STEPS = (
     "slow-work",
     "usual-work",
     "stated-duration",
-    "round-sent",
 )
 
 

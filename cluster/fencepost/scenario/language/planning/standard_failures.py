@@ -297,7 +297,7 @@ class _Generator:
             return None
         steps: list[Step] = [
             {"id": FAILURE_STEP, "at": time_text(self._at_us), **_HARMLESS_FAULT},
-            {"id": "round-sent", "after": f"{FAILURE_STEP} + {time_text(self._round_us)}", "note": "It may settle."},
+            {"id": "clients-ready", "after": f"{FAILURE_STEP} + {time_text(self._round_us)}", "note": "It may settle."},
             *(_first_records(name, records, FAILURE_STEP) for name, records in self._sparse.items()),
         ]
         patch = self._settling_after(steps) | self._with_only([], {})
